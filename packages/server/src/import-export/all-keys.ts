@@ -5,7 +5,8 @@ import type { KvorumApi } from "../rest-client/api.js";
 import type { BulkBucket } from "./store.js";
 
 /**
- * Yields the keys with this prefix.
+ * Yields the bucket's keys that begin with `prefix`. In an ordered bucket, where one key holds many items, it yields
+ * each item's key and sort key.
  * @throws CliError if a page cannot be read. The keys that were yielded before are then not the whole list.
  */
 export async function* allKeys(

@@ -15,17 +15,26 @@ export interface ImportEntry extends ItemKey {
    * applies.
    */
   readonly expires?: number | null | undefined;
-  /** The value, or a function that reads it when it is about to be sent, so that only the values of running requests are in memory. */
+  /**
+   * The value, or a function that reads it when it is about to be sent, so that only the values of running requests are
+   * in memory. The function may return a `LazyBody`, which streams a large file.
+   */
   readonly value: Uint8Array | (() => Promise<Uint8Array | LazyBody>);
-  /** For a sibling: its change record, which a three-way merge needs in addition to the value, in base64. */
+  /**
+   * For one of a key's siblings: its change record from the export, in base64. The record says which write last changed
+   * each path of a document, so that the siblings can still be merged after the import.
+   */
   readonly history?: string | undefined;
   /** Further versions of the key, which are stored as siblings of this one. The last is the newest. */
   readonly later?: readonly ImportEntry[] | undefined;
 }
 
-/** An item that is not imported, with the reason. The command lists each of them. */
+/** A file or record of the input that is not imported, with the reason, for the report of `kvorum import`. */
 export interface Rejected {
-  /** Where the item is in the input: a path below the imported directory, or a text such as `line 17`. */
+  /**
+   * Names the item in the report: a path below the imported directory, a text such as `line 17`, or the key if its
+   * write failed.
+   */
   readonly where: string;
   readonly reason: string;
   /**
@@ -35,8 +44,8 @@ export interface Rejected {
 }
 
 /**
- * One item of the input: an entry, a rejection, or the bucket's settings. `progress` is how far it advances the
- * progress bar, and `line` is where it stands in a file of records.
+ * One item of the input: an entry, a rejection, or the bucket's settings. `progress` is how far the item advances the
+ * progress bar, in files or in bytes of input. `line` is its line number if the input is a file of records.
  */
 export type SourceItem = { readonly progress: number; readonly line?: number } & (
   | { readonly entry: ImportEntry; readonly rejected?: never; readonly settings?: never }
@@ -51,8 +60,8 @@ export function itemOf(read: ImportEntry | string, line: number): SourceItem {
 }
 
 /**
- * What an import reads. Items come in arrays, in the order of the input, because awaiting each of a million lines
- * singly would take a third of the import's time.
+ * What an import reads. Items come in arrays, in the order of the input, because awaiting each of a million lines on
+ * its own would take a third of the import's time.
  */
 export type ImportSource = AsyncIterable<readonly SourceItem[]> | Iterable<readonly SourceItem[]>;
 

@@ -8,9 +8,9 @@ import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 
 /**
- * What `export` does with a key that has siblings. `merge`: exports their merge, or all of them if they conflict.
- * `refuse`: leaves the key out, and the command exits with 4. `newest`: exports the newest sibling. `skip`: leaves the
- * key out. `all`: exports all of them, with their change records.
+ * What `export` does with a key that has siblings. `merge`: exports the merged value, or all siblings if they cannot be
+ * merged. `refuse`: leaves the key out, and the command ends with exit code 4. `newest`: exports the newest sibling.
+ * `skip`: leaves the key out, without that exit code. `all`: exports all siblings, with their change records.
  */
 export type SiblingRule = "merge" | "refuse" | "newest" | "skip" | "all";
 
@@ -19,7 +19,10 @@ export interface ExportOptions {
   /** How many keys are read concurrently. Undefined for the store's default, `BulkStore.width`. */
   readonly concurrency?: number | undefined;
   readonly siblings: SiblingRule;
-  /** Called for each key with its versions, the oldest first. It may return a promise to apply backpressure. */
+  /**
+   * Called for each exported key with the versions to write, the oldest first. It may return a promise to apply
+   * backpressure.
+   */
   readonly onEntry: (key: ItemKey, versions: readonly StoredValue[]) => Promise<void> | undefined;
 }
 
@@ -32,8 +35,9 @@ export interface ExportSummary {
 }
 
 /**
- * Calls `onEntry` for each key, in any order. Keys that are deleted during the export may be missing. @throws CliError
- * if a page or a value cannot be read: the export is then incomplete.
+ * Calls `onEntry` for each key with the prefix, in any order, except for keys with siblings that `options.siblings`
+ * leaves out. Keys that are deleted during the export may be missing.
+ * @throws CliError if a page or a value cannot be read: the export is then incomplete.
  */
 export async function exportAll(store: BulkStore, options: ExportOptions): Promise<ExportSummary> {
   const { prefix, concurrency, siblings: rule, onEntry } = options;

@@ -14,7 +14,10 @@ import { bodyOf, bytesOf, versionsOf, type ImportEntry } from "./entry.js";
 import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore, ListedKey, StoredValue } from "./store.js";
 
-/** The backoff before each retry. In total it is longer than a node needs to restart. */
+/**
+ * The backoff before each retry, in milliseconds, before jitter. The pauses add up to several seconds, so that a
+ * request can outlast a node's restart.
+ */
 const RETRY_MS = [100, 200, 400, 800, 1600, 3200] as const;
 const RETRY_AFTER_MAX_MS = 10_000;
 
@@ -31,7 +34,7 @@ export class HttpStore implements BulkStore {
      * token may not read it.
      */
     readonly cluster: string | undefined,
-    /** The pauses between attempts. A write is tried once more than there are pauses. */
+    /** The pauses between the attempts of a request, in milliseconds. Their number is the largest number of retries. */
     readonly retryMs: readonly number[] = RETRY_MS,
   ) {}
 
@@ -91,8 +94,9 @@ export class HttpStore implements BulkStore {
       restore: this.bucket.skipsChecks,
     };
     await this.#persist((attempt) =>
-      // If the server closed the connection while it received the body, it may have refused the body. So a retry sends
-      // the headers first (`offer`), and gets the refusal before it sends the body.
+      // A server that refuses a body, for example as too large, may close the connection during the upload, which looks
+      // like a network error. So a retry sends only the headers at first (`offer`), and can read the refusal before it
+      // sends the body.
       this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
     ).catch((error: unknown) => {
       if (!(ifAbsent && error instanceof CliError && error.problem.status === 412)) throw error;
@@ -150,7 +154,10 @@ export class HttpStore implements BulkStore {
   }
 }
 
-/** Retries `work` with backoff and jitter, as long as its error may be temporary. */
+/**
+ * Runs `work`, and retries it with backoff and jitter while its error may be temporary, at most once for each pause in
+ * `retryMs`. `beforeRetry` runs after each pause, and can end the retries by throwing.
+ */
 export async function persisting<T>(
   work: (attempt: number) => Promise<T>,
   beforeRetry: (error: unknown) => Promise<void> | void,

@@ -15,8 +15,8 @@ export class ImportedBucket {
   isConsistent = false;
   isOrdered = false;
   /**
-   * Whether `isConsistent` and `isOrdered` were read from the bucket. It stays false if the token may not read the
-   * settings.
+   * Whether `isConsistent` and `isOrdered` come from the bucket's settings, and are not just defaults. It stays false
+   * if the settings cannot be read, for example because the token lacks the permission.
    */
   #isKindKnown = false;
   #config: Promise<BucketConfig> | undefined;
@@ -37,9 +37,11 @@ export class ImportedBucket {
   }
 
   /**
-   * Why the bucket cannot take an entry with a sort key; undefined if it may. `hasOthers` says that the input also has
-   * entries without a sort key.
-   * @throws Error if it has none, so that the import stops instead of reporting the same reason for every entry
+   * Says why the bucket cannot take an entry with a sort key, which only an ordered bucket can. Undefined if the bucket
+   * is ordered, or if its settings are unknown. `hasOthers` says that the input so far also had entries without a sort
+   * key.
+   * @throws Error in place of returning the reason if `hasOthers` is false, so that the import stops and does not
+   * report the same reason for every entry
    */
   sortProblem(hasOthers: boolean): string | undefined {
     if (!this.#isKindKnown || this.isOrdered) return undefined;
@@ -48,8 +50,8 @@ export class ImportedBucket {
   }
 
   /**
-   * Warns about merge rules of the bucket that do not apply to the item's value. If the value is a file that is read
-   * later, the returned item checks it then.
+   * Warns if a merge rule of the bucket does not fit the item's value, and returns the item to import. If the value is
+   * a file that has not been read yet, the returned item makes that check when the file is read.
    */
   checked(item: SourceItem): SourceItem {
     const { entry } = item;
@@ -83,8 +85,9 @@ export class ImportedBucket {
   }
 
   /**
-   * Applies the settings from an export. It sends only those that differ, so that a repeated import needs no permission
-   * to configure.
+   * Gives the bucket the settings that an export has recorded, unless the import runs with `--no-settings`. Only those
+   * that differ from the bucket's current settings are sent, so that a repeated import needs no permission to configure
+   * the bucket.
    */
   async configure(settings: BucketChange): Promise<void> {
     if (!this.takesSettings) return;

@@ -22,8 +22,8 @@ export interface ImportOptions {
   /** How many keys are written concurrently. Undefined for the store's default, `BulkStore.width`. */
   readonly concurrency?: number | undefined;
   /**
-   * Write without reading the key's causal context first. This halves the requests, but an existing value stays as a
-   * sibling of the new one.
+   * Write without reading the key's causal context first. This saves a request for each key, but in a bucket that keeps
+   * siblings, an existing value stays as a sibling of the new one.
    */
   readonly blind: boolean;
   /** The target bucket, which applies the input's settings, and knows whether it can store siblings and sort keys. */
@@ -37,7 +37,7 @@ export interface ImportSummary {
    * twice.
    */
   stored: number;
-  /** The number of entries whose key had already occurred in the input. */
+  /** The number of stored entries whose key an earlier entry of this import had stored too. It is set at the end. */
   repeated: number;
   /** The number of values that were left out because they have expired. */
   expired: number;
@@ -53,8 +53,9 @@ export interface ImportSummary {
 }
 
 /**
- * Stores all entries of `source`. An entry that cannot be stored does not end the import: the summary lists it with the
- * reason.
+ * Stores all entries of `source`. A single entry that cannot be stored does not end the import: the summary lists it
+ * with the reason. An error that affects all further entries, such as an unreachable cluster or an unreadable input,
+ * ends it, and is returned in the summary's `stopped`.
  */
 export async function importAll(
   store: BulkStore,
@@ -77,7 +78,8 @@ export async function importAll(
     else if (rejected !== undefined) (rejected.kind === "skipped" ? summary.skipped : summary.failed).push(rejected);
     options.onProgress?.(progress, summary);
   };
-  // A user who sets `--concurrency` wants that many single writes, so the entries are then not batched.
+  // A user who sets `--concurrency` wants that many writes at a time, each with one key, so the entries are then not
+  // batched.
   const gathering = options.concurrency === undefined ? store.gather(importer.ended) : undefined;
   try {
     const alone = leftBy(gathering, source, importer);
@@ -96,7 +98,11 @@ export async function importAll(
   return summary;
 }
 
-/** Passes the entries that can be batched to `gathering`, and yields all other items, which are handled one by one. */
+/**
+ * Passes the entries that can be written in batches to `gathering`, which collects those batches. Yields all other
+ * items, which the caller handles one by one. Bucket settings in the input are applied here, before the entries that
+ * follow them.
+ */
 async function* leftBy(
   gathering: Gathering | undefined,
   source: ImportSource,
@@ -116,8 +122,8 @@ async function* leftBy(
         yield { ...itemOf(problem, item.line ?? 0), progress: item.progress };
         continue;
       }
-      // An entry is not batched while a single write of the same key is pending, because the batch could overtake that
-      // earlier value.
+      // An entry is not batched while an earlier entry of the same key is being written outside of any batch (`alone`).
+      // The batch could overtake that write, and the key would end with the earlier value.
       if (
         entry !== undefined &&
         !importer.alone.has(identityOf(entry)) &&
@@ -136,14 +142,20 @@ async function* leftBy(
 }
 
 class Importer {
-  /** Set to the error that showed that the cluster is unreachable or was replaced. It ends the import. */
+  /**
+   * The first error that showed that the cluster is unreachable, or that a different cluster now responds at its
+   * address. Once it is set, the import starts no further writes.
+   */
   gone: unknown;
   readonly keys = new KeyCount();
-  /** For each key with a pending single write, outside of any batch: its latest entry. */
+  /**
+   * The latest entry of each key that is being written outside of any batch. Further entries of such a key are not
+   * batched, so that they cannot overtake that write.
+   */
   readonly alone = new Map<string, ImportEntry>();
   /**
-   * The size of the smallest value that the server has refused as too large. Values of at least this size are not sent
-   * any more.
+   * The size of the smallest entry, with all its siblings, that the server has refused as too large. Later values of at
+   * least this size are reported as too large without being sent.
    */
   #refusedBytes = Number.POSITIVE_INFINITY;
   /**
@@ -159,8 +171,8 @@ class Importer {
 
   /**
    * Stores one entry, and records in the summary if that fails.
-   * @throws Error if the cluster cannot be reached. That ends the import, because all further entries would fail as
-   * well.
+   * @throws Error if the cluster cannot be reached, or was replaced by another. That ends the import, because all
+   * further entries would fail as well.
    */
   async store(entry: ImportEntry): Promise<void> {
     if (this.gone !== undefined) throw this.gone;
@@ -182,7 +194,8 @@ class Importer {
       this.ended(live, undefined);
     } catch (error) {
       this.ended(entry, error);
-      // Rethrow, so that `#window` sees a failure. Otherwise it would take the write for a slow success.
+      // Rethrow, so that `#window` sees a failure. It adapts the number of bytes in flight to how writes end, and would
+      // otherwise take this one for a slow success.
       throw error;
     } finally {
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
@@ -216,8 +229,8 @@ class Importer {
   };
 
   #tooLarge(entry: ImportEntry): void {
-    // Remember the size of all the entry's versions together. Siblings may be refused for their sum, which says nothing
-    // about a single smaller value.
+    // `#refusedBytes` is the size from which later values are not sent at all. So it gets the size of all the entry's
+    // siblings together: the server may have refused their sum, and still accept a value as large as one of them.
     const bytes = sizeOf(entry);
     this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
     const reason = `${bytes} bytes exceed the server's limit`;

@@ -80,9 +80,9 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 }
 
 /**
- * The text to store for a JSON value. It is compacted if that changes only its layout, or if it spans lines. A value
- * that JavaScript would print differently, such as one with 10.0 or a very long number, is stored as it stands in its
- * line.
+ * The text to store for an imported JSON value: `written` is its text in the input, and `value` the parsed result. The
+ * text is compacted if it spans lines, or if compacting gives exactly what `JSON.stringify` prints. Otherwise, as with
+ * 10.0 or a very long number, it is stored as written. Either way, numbers keep their digits.
  */
 function storedJson(written: string, value: unknown): string {
   const printed = JSON.stringify(value);
@@ -154,13 +154,19 @@ export function settingsLine({
 }
 
 export interface LineStyle {
-  /** The bucket gives new values a TTL, so the line of a value that never expires must say so. */
+  /**
+   * Whether the bucket gives new values a default TTL. The line of a value that never expires then has
+   * `"expires":null`, because an import would otherwise apply that TTL.
+   */
   readonly bucketHasTtl?: boolean;
   /** Write every value as a JSON string, also a value that is JSON itself. */
   readonly asText?: boolean | undefined;
 }
 
-/** The line from which `import` reads the same key, bytes, content types and expiries. Fields with default values are left out. */
+/**
+ * Formats a key and its versions as one line of an export, from which `import` restores the same bytes, content types
+ * and expiries. Fields with default values are left out.
+ */
 export function jsonLine({ key, sort }: ItemKey, versions: readonly StoredValue[], style: LineStyle = {}): string {
   const names = JSON.stringify({ key, sort }).slice(1, -1);
   const each = versions.map((version) => versionFields(version, style));
@@ -184,8 +190,9 @@ function versionFields(version: StoredValue, { bucketHasTtl = false, asText = fa
 }
 
 /**
- * Whether a value can be written into the line as JSON instead of as a string. It must be an object or array on one
- * line, `import` must store the same bytes again, and a script that parses it must round no number.
+ * Whether a value can be written into the line as JSON instead of as a string. The value must have the JSON content
+ * type, and be an object or array on one line that is not nested too deeply. `import` must store the same bytes again
+ * from that line, and `JSON.parse` in a user's script must not round any of its numbers.
  */
 function fitsInLine({ value, encoding, contentType }: StoredValue): boolean {
   if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[][^\r\n]*[\]}]$/.test(value)) return false;

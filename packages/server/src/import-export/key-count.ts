@@ -10,10 +10,13 @@ import { join } from "node:path";
 const PARTS = 256;
 
 interface Part {
-  /** The block that is being filled. Each hash takes two 32-bit words. */
+  /** The buffer that collects this part's newest key hashes. Each 64-bit hash takes two 32-bit words. */
   readonly block: Uint32Array;
   used: number;
-  /** The full blocks: each is an offset in the temporary file, or the block itself if the file could not be written. */
+  /**
+   * The buffers of key hashes that have filled up. Each is an offset in the temporary file, or the block itself if the
+   * file could not be written.
+   */
   readonly full: (number | Uint32Array)[];
 }
 

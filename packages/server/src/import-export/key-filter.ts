@@ -1,6 +1,6 @@
 /**
- * A Bloom filter (Bloom 1970): remembers any number of keys in a fixed amount of memory. It never forgets one, but may take a new key for a known one: about one
- * of 250 after ten million keys.
+ * A Bloom filter (Bloom 1970): remembers any number of keys in a fixed amount of memory. It never forgets a key, but
+ * may take a new key for a known one. After ten million keys, that happens to about one new key in 250.
  */
 const BITS = 2 ** 27;
 const PROBES = 4;

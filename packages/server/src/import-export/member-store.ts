@@ -27,17 +27,24 @@ import { KeyFilter } from "./key-filter.js";
 import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
 
 const CONNECT_MS = 2_000;
-/** The timeout of one write including its retries. It is longer than a node needs to restart. */
+/**
+ * The timeout of one read or write, including its retries. It is long, so that an import or export outlasts a node's
+ * restart.
+ */
 const PATIENCE_MS = 20_000;
 /** How many values an export requests in one page. `LIST_MS` is the timeout of that request. */
 const VALUES_LISTED = 4_000;
 const LIST_MS = 10_000;
 /**
- * After this many writes, the import lists the bucket's keys, to learn which keys are new. A smaller import just reads
- * each key.
+ * An import reads each key before it writes it, to get the causal context that replaces an existing value. After this
+ * many writes, it lists the bucket's keys once, so that it can skip that read for keys that are new. A smaller import,
+ * or one with `--blind`, lists nothing.
  */
 const FEW_KEYS = 1_000;
-/** The listing is abandoned at this many keys. In a larger bucket, reading each imported key costs less. */
+/**
+ * An import lists the bucket's existing keys so that it need not read a new key before it writes it. It gives that up
+ * beyond this many keys, and keeps reading each key, which costs less in so large a bucket.
+ */
 const LISTED_MAX = 500_000;
 
 export class MemberStore implements BulkStore {
@@ -46,10 +53,14 @@ export class MemberStore implements BulkStore {
   #written = 0;
   /**
    * A Bloom filter of the keys that may have a value: those that this import has written, and, once they are listed,
-   * those of the bucket.
+   * those of the bucket. After that listing, a key that is not in the filter is new, and can be written without reading
+   * its causal context.
    */
   readonly #known = new KeyFilter();
-  /** Whether `#known` has all keys that the bucket had before the import. */
+  /**
+   * Whether the bucket's existing keys have all been added to the Bloom filter `#known`. Only then is a key that the
+   * filter lacks certain to be new, so that it can be written without a read.
+   */
   #isListed = false;
 
   #batches: PutBatches<ImportEntry> | undefined;
@@ -60,8 +71,8 @@ export class MemberStore implements BulkStore {
     readonly raw: RawClient,
     readonly transport: RetryingTransport,
     /**
-     * Used for keys with siblings. They are rare, and their values together may not fit into one frame of the peer
-     * protocol.
+     * The same bucket over HTTP, which is used to write a key with siblings, and to get the merge of a key's siblings.
+     * Such keys are rare, and their values together may not fit into one frame of the peer protocol.
      */
     readonly http: HttpStore,
   ) {}
@@ -76,8 +87,8 @@ export class MemberStore implements BulkStore {
     const options = { timeoutMs: CONNECT_MS, name: api.writer, ...api.http.security };
     const raw = await RawClient.connect(seeds, options).catch(() => undefined);
     if (raw === undefined) return undefined;
-    // Check the cluster's id: if the URL leads through a tunnel, the members' own addresses may lead to a different
-    // cluster from here.
+    // Check that the peer ports belong to the cluster that responded over HTTP. If the HTTP URL leads through a tunnel,
+    // the addresses that the members advertise may lead to a different cluster from this machine.
     if (raw.cluster === cluster) {
       return new MemberStore(
         api,
@@ -115,9 +126,9 @@ export class MemberStore implements BulkStore {
   }
 
   /**
-   * Adds an entry to a batch if that is safe, and returns whether it did. A batched write has no causal context, so the
-   * bucket must be eventually consistent and the key new. The value must also be small and in memory, and have no
-   * siblings and no expiry.
+   * Adds an entry to a batch if that is safe, and returns whether it did. A batched write has no causal context, and
+   * replaces nothing. So the bucket must be eventually consistent, and the key must be known to be new; with `blind`,
+   * it need only be new to this import. The value must also be small and in memory, and have no siblings and no expiry.
    */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
     const { value, contentType, expires } = entry;
@@ -160,14 +171,15 @@ export class MemberStore implements BulkStore {
       consistent: this.bucket.isConsistent,
       context,
       ifAbsent,
-      // An imported value is not an edit of the value that it replaces, so it gets no change record for merges.
+      // An imported value is not an edit of the value that it replaces, so it gets no change record: `NO_CHANGES` tells
+      // the coordinator not to compute one by comparing the two.
       changes: context && NO_CHANGES,
       contentType,
       ttl: expires === null ? 0 : undefined,
       expires: expires ?? undefined,
       trace: this.#counts,
-      // The client sets these fields on a copy of this object. They are listed here, because adding a field to the copy
-      // costs V8 about a microsecond.
+      // The client copies this object, and sets these fields on the copy. They are declared here already, because
+      // adding a new field to the copy costs V8 about a microsecond.
       timeoutMs: undefined,
       operationId: undefined,
       attempt: undefined,
@@ -175,7 +187,8 @@ export class MemberStore implements BulkStore {
   }
 
   /**
-   * Lists the bucket's keys with their values. The next page is prefetched while the caller handles the current one.
+   * Lists the bucket's keys, with the value of each key that has only one. Unless the bucket is ordered, the next page
+   * is prefetched while the caller handles the current one.
    */
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
     if (this.bucket.isOrdered) return yield* this.#items(prefix);
@@ -205,8 +218,8 @@ export class MemberStore implements BulkStore {
   }
 
   /**
-   * The key as the client takes it. In an ordered bucket, a missing sort key becomes the empty one, so that the key has
-   * the same hash as in the bucket's listing.
+   * Converts a key to the form that the client library takes. In an ordered bucket, a missing sort key becomes the
+   * empty one, so that the key has the same hash as in the bucket's listing.
    */
   #keyOf({ key, sort }: ItemKey): Key {
     return sort === undefined && !this.bucket.isOrdered ? key : { key, sort: sort ?? "" };
@@ -245,8 +258,9 @@ export class MemberStore implements BulkStore {
   }
 
   /**
-   * Adds the bucket's existing keys to `#known`, concurrently with the writes. Until that has finished, and if it
-   * fails, every key is read before it is written.
+   * Adds the bucket's existing keys to the Bloom filter `#known`, concurrently with the writes, so that new keys can be
+   * written without reading their causal context. Until that has finished, and if it fails or the bucket has too many
+   * keys, every key is read before it is written.
    */
   async #list(): Promise<void> {
     let keys = 0;
@@ -257,7 +271,8 @@ export class MemberStore implements BulkStore {
       }
       this.#isListed = true;
     } catch {
-      // The listing is only an optimization. If the cluster has a problem, the writes will report it.
+      // The listing only saves reads, so the import goes on without it. If the cluster has a problem, the writes will
+      // report it.
     }
   }
 }

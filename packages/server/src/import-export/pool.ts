@@ -54,14 +54,15 @@ interface Task {
 }
 
 /**
- * The size of one generation of {@link LastTasks}. A finished task is forgotten after one or two generations of later
- * keys.
+ * {@link LastTasks} remembers each key's latest task in two maps, a young and an old one. When the young map has this
+ * many keys, it replaces the old one, whose finished tasks are forgotten. That bounds the memory.
  */
 const TASKS_KEPT = 4_096;
 
 /**
- * Remembers the latest task of each key. It drops a whole generation of entries at a time, because V8 keeps the values
- * of a `Map` in memory for long if entries are added and deleted one by one.
+ * Remembers the latest task of each key, so that the key's next task can wait for it. Finished tasks are forgotten by
+ * dropping a whole `Map` at a time, because V8 keeps a map's values in memory for long if entries are added and deleted
+ * one by one.
  */
 class LastTasks {
   #young = new Map<string, Task>();

@@ -12,7 +12,10 @@ import { shownItem } from "./entry.js";
 const PAGE_KEYS = 1_000;
 const KEYS_SHOWN = 20;
 
-/** Lists the keys of a bucket at which a delete is concurrent with a value, as far as `isCopied` accepts them. */
+/**
+ * Lists the keys of a bucket at which a delete is concurrent with a value, so that an export or restore can warn that
+ * it copies only the value. `isCopied` selects the keys that the command copies.
+ */
 export async function racedDeletesIn(
   api: KvorumApi,
   bucket: string,
@@ -28,7 +31,10 @@ export async function racedDeletesIn(
   return raced;
 }
 
-/** Prints the warning about those keys. `copy` names what holds the copied values, such as "The export". */
+/**
+ * Warns that at the keys in `raced` a delete was in conflict with an edit, and that only the edit was copied. `copy`
+ * names what holds the copied values, such as "The export".
+ */
 export function tellRacedDeletes(terminal: Pick<Terminal, "say">, raced: readonly ConflictView[], copy: string): void {
   if (raced.length === 0) return;
   const names = raced.slice(0, KEYS_SHOWN).map((each) => keyLine(shownItem(readableName(each))));

@@ -8,8 +8,8 @@ import { CliError, failedError } from "../terminal/exit.js";
 const NAME = "cluster-changed";
 
 /**
- * Compares the id of the cluster at the URL with `cluster`. Does nothing if `cluster` is unknown, or if the node does
- * not respond.
+ * Checks that the cluster at the API's URL still has the id `cluster`, which it had when the command began. Does
+ * nothing if `cluster` is undefined, or if the current id cannot be read.
  * @throws CliError if the node now belongs to a different cluster
  */
 export async function refuseOtherCluster(api: KvorumApi, cluster: string | undefined): Promise<void> {

@@ -7,17 +7,17 @@ import type { ExportedVersion } from "../values/exported-versions.js";
 import type { ImportEntry } from "./entry.js";
 
 /**
- * The bucket that a store works on. The settings in an import's input may make it strongly consistent or ordered, so a
- * store must read these fields again for each write.
+ * The bucket that a {@link BulkStore} imports into or exports from. The settings in an import's input may make it
+ * strongly consistent or ordered, so the `BulkStore` must read these fields again for each write.
  */
 export interface BulkBucket {
   readonly name: string;
   readonly isConsistent: boolean;
   readonly isOrdered: boolean;
   /**
-   * For a restore while clients are running: whether a write replaces a key's existing value, or keeps it. With either,
-   * each key is read first, even a deleted one. So the write's causal context covers the key's tombstone, and the write
-   * merges with those of clients that read the key earlier.
+   * Set by a restore into a running cluster: whether a write replaces a key's existing value, or keeps it and stores
+   * nothing. With either, a key of an eventually consistent bucket is read first, even if it is deleted. So the write's
+   * causal context covers the key's tombstone, and the write merges with those of clients that read the key earlier.
    */
   readonly existing?: "replace" | "keep" | undefined;
   /**
@@ -55,22 +55,30 @@ export interface BulkStore {
   /** The keys whose siblings were stored without their change records, although the input had them. */
   readonly withoutHistory: readonly ItemKey[];
   /**
-   * Starts batching small new values, to write many in one request. Undefined if this store writes each key singly.
-   * `onEnd` is called once for each batched entry, with the error if it was not stored.
+   * Returns a collector that writes the small values of new keys in batches, many in one request. Undefined if this
+   * store writes each key in a request of its own. `onEnd` is called once for each batched entry, with the error if it
+   * was not stored.
    */
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
   /**
    * Stores one key, with all of its versions or none. The write replaces the versions that a quorum read finds. With
-   * `blind` it skips that read, and existing values remain as siblings.
+   * `blind` it skips that read, and existing values remain as siblings if the bucket keeps siblings.
+   * `BulkBucket.existing` can make it keep an existing value instead.
    */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
   /** Deletes the versions of a key that a quorum read finds now. */
   delete(key: ItemKey): Promise<void>;
   /** Lists all keys with this prefix, or in an ordered bucket all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
-  /** Reads all siblings of a key, the oldest first. With `withHistory`, they include their change records. */
+  /**
+   * Reads all values of a key, the oldest first. If there are several, `withHistory` adds their change records, which
+   * are needed to merge them after an import.
+   */
   read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]>;
-  /** The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if the siblings conflict. */
+  /**
+   * The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if there is none: for example,
+   * the siblings conflict or are too large to merge, or the key was just deleted.
+   */
   merged(key: ItemKey): Promise<StoredValue | undefined>;
   close(): Promise<void>;
 }

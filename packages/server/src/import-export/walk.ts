@@ -20,8 +20,9 @@ const READ_WHOLE_BYTES_MAX = 1024 * 1024;
 const SLASH = Buffer.from("/");
 
 /**
- * Yields the files in the byte order of their names. Names are handled as bytes until they are known to be UTF-8,
- * because any other name would be altered by a JavaScript string, and then lead to no file or to a different one.
+ * Yields an import item for each file below `root`, depth first, and in each directory in the byte order of the names.
+ * Names are handled as bytes until they are known to be UTF-8, because any other name would be altered by a JavaScript
+ * string, and then lead to no file or to a different one.
  */
 export async function* walk(root: string): AsyncGenerator<SourceItem> {
   yield* walkFolder(Buffer.from(root), Buffer.alloc(0));
@@ -88,8 +89,8 @@ function lazyFile(file: Buffer, bytes: number): LazyBody {
 }
 
 /**
- * Reads exactly `bytes` bytes, the size at which the file was found. If the file has grown, the rest is ignored; if it
- * has shrunk, the request fails.
+ * Streams exactly `bytes` bytes of the file: its size when the directory was walked, which the upload has announced. If
+ * the file has grown since, the rest is ignored. If it has shrunk, this throws, and so fails the upload.
  */
 async function* chunksOf(file: Buffer, bytes: number): AsyncGenerator<Buffer> {
   const handle = await open(file, READ_NO_LINK);

@@ -6,8 +6,9 @@ import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore } from "./store.js";
 
 /**
- * Runs `work` with a store for the bucket, and then closes the store. It prefers the members' peer ports, which cost a
- * fraction of HTTP's CPU time, and falls back to HTTP if a proxy or a container network makes them unreachable.
+ * Runs `work` with a {@link BulkStore} for the bucket, and then closes that. It prefers the members' peer ports, which
+ * cost a fraction of HTTP's CPU time. It uses HTTP if they cannot be used, for example because a proxy or a container
+ * network makes them unreachable.
  */
 export async function withStore<T>(
   api: KvorumApi,
@@ -16,7 +17,8 @@ export async function withStore<T>(
 ): Promise<T> {
   // `view` is undefined if the token may not see the members.
   const view = await api.cluster().catch(() => undefined);
-  // Only the HTTP API can skip the validation of values, so `skipsChecks` rules out the peer ports.
+  // A restore sets `skipsChecks` to store values that the bucket's schema or merge rules might refuse. Only the HTTP
+  // API offers that, so the peer ports are not used then.
   const store =
     (view && !bucket.skipsChecks ? await MemberStore.open(api, bucket, view) : undefined) ??
     new HttpStore(api, bucket, view?.cluster);
@@ -24,8 +26,8 @@ export async function withStore<T>(
     return await work(store);
   } finally {
     await store.close();
-    // If the cluster was replaced, this error overrides the result and any other error: what the earlier cluster has
-    // acknowledged may be gone.
+    // This throws if a different cluster now responds at the URL. That error deliberately overrides the result and any
+    // other error, because what the earlier cluster has acknowledged may be gone.
     await refuseOtherCluster(api, view?.cluster);
   }
 }

@@ -17,7 +17,10 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 /** A piece: a range of bytes of a member's file, which the backup destination stores as one file of its own. */
 const piece = z.strictObject({
   bytes: z.int().nonnegative(),
-  /** The checksum of the piece's bytes before encryption. */
+  /**
+   * The SHA-256 of this piece (a range of a member's file) before encryption, which a restore compares with what it has
+   * read.
+   */
   sha256,
   /** The path of the piece's file in the backup destination. */
   stored: storedName,
@@ -27,9 +30,9 @@ const piece = z.strictObject({
    */
   encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
   /**
-   * The stamp that the destination listed for the piece (see `ListedFile.stamp`) when its checksum was last known to be
-   * right. While the stamp stays the same, the piece need not be read to verify it. Catalogs have this from format 2
-   * on.
+   * The version of the piece's file, made of its ETag or modification time, as the destination listed it when the
+   * checksum was last known to be right (`ListedFile.stamp`; it is no hybrid timestamp). While it stays the same, the
+   * piece is taken to be intact, and is not read unless `--verify` asks for that. Catalogs have this from format 2 on.
    */
   stamp: z.string().optional(),
 });
@@ -37,7 +40,7 @@ const fileHead = {
   name: z.string().regex(BACKUP_FILE_NAME),
   /**
    * Identifies the contents of a file that never changes again, such as a closed segment of the log. Other files have
-   * none.
+   * none. The next backup sends the id to the member, which then leaves the file out.
    */
   id: z.string().optional(),
 };
@@ -45,7 +48,8 @@ const file = z
   .strictObject({ ...fileHead, bytes: z.int().nonnegative(), pieces: z.array(piece) })
   .refine(({ bytes, pieces }) => bytes === pieces.reduce((sum, each) => sum + each.bytes, 0));
 /**
- * A file in a catalog of format 1 or 2, where each file is stored as a single piece. It is converted to today's form.
+ * Parses a file's entry in a backup catalog of format 1 or 2, where each file is stored whole. The result has the
+ * current form, in which a file is a list of pieces: here a list of one.
  */
 const wholeFile = piece
   .extend(fileHead)
@@ -55,7 +59,10 @@ const membersWith = <File extends z.ZodType>(each: File) =>
 /** Partitions that have the same owners. */
 const partitionGroup = z.strictObject({
   count: z.int().positive(),
-  /** The members that own these partitions, without those that were still receiving their data during the backup. */
+  /**
+   * The members that own the partitions of this group, without those that were still receiving their data during the
+   * backup.
+   */
   holders: z.array(z.string()),
   /**
    * How many of the holders a backup must include, so that at least one of them has each write that a majority of the
@@ -69,8 +76,9 @@ const backup = z.strictObject({
   /** When the backup began, in ms since the epoch. It contains every write that was acknowledged before. */
   at: z.int().positive(),
   /**
-   * The number by which backups are sorted. It is `at`, or higher if an existing backup had a higher number, so that a
-   * new backup counts as the newest also after a clock was wrong. Catalogs have this from format 2 on.
+   * The number by which backups are sorted by age. It is `at`, or one more than the highest `order` in the destination
+   * if that is greater. So a new backup counts as the newest even if an earlier one was taken with a clock that was
+   * ahead. Catalogs have this from format 2 on.
    */
   order: z.int().positive().optional(),
   cluster: z.string(),
@@ -81,12 +89,13 @@ const backup = z.strictObject({
   members: membersWith(file),
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /**
-   * Which members owned which partitions, to judge a backup that lacks members. Catalogs have this from format 2 on.
+   * Which members owned which partitions. If the backup lacks members, this tells whether the others have enough
+   * replicas of each partition. Catalogs have this from format 2 on.
    */
   partitions: z.array(partitionGroup).optional(),
   /**
-   * Whether the members' snapshots together show one moment (I501). The name comes from earlier releases, which paused
-   * the members for that. Catalogs have this from format 2 on.
+   * Whether the members' snapshots together show one moment (I501), so that no transaction is restored in part. The
+   * field's name comes from earlier releases, which paused the members for that. Catalogs have this from format 2 on.
    */
   paused: z.boolean().optional(),
 });
@@ -103,7 +112,10 @@ export class CatalogError extends Error {
   override readonly name = "CatalogueError";
 }
 
-/** The name of the backup that began at `at`: that time in UTC. So sorting the names sorts the backups by time. */
+/**
+ * The name of the backup that began at `at`: that time in UTC. It has dashes in place of colons, and sorting such names
+ * as text sorts them by time.
+ */
 export function backupName(at: number): string {
   return new Date(at).toISOString().replaceAll(":", "-");
 }
@@ -169,7 +181,8 @@ export async function readBackupOf(store: BackupStore, name: string): Promise<Ba
 }
 
 export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
-  // The list of the members' files is compressed, because the catalog is all that a backup of an idle cluster stores.
+  // `members`, the list of all members' files, is compressed. A backup of an idle cluster uploads little else than this
+  // catalog, so the catalog's size decides what such a backup costs.
   const document = { ...contents, members: gzipSync(JSON.stringify(contents.members)).toString("base64") };
   await putJson(store, `${CATALOGS_FOLDER}${backupName(contents.at)}.json`, {
     ...document,

@@ -6,30 +6,35 @@ import type { Judged, Place, Trouble } from "./place.js";
 
 export interface Wish {
   /**
-   * Use the newest good backup up to this time, in ms since the epoch. A backup of exactly this time is used even if it
-   * is `torn` or a `fragment` (see `State` in coverage.ts).
+   * Use the newest backup up to this time, in ms since the epoch, that has enough replicas of each partition and shows
+   * one moment. A backup of exactly this time is used even if it fails those tests (it is `torn` or a `fragment`), as
+   * long as it has a member to restore.
    */
   readonly at?: number | undefined;
   /** Fail if there is no backup of exactly the time `at`, instead of using an older one. */
   readonly isExact?: boolean;
   readonly cluster?: string | undefined;
-  /** If no backup is good, use the newest `torn` one, or else the newest `fragment`, instead of failing. */
+  /**
+   * What to do if no backup is rated `whole` or `partial`. If set, use the newest whose snapshots are not of one moment
+   * (`torn`), or else the newest with too few replicas of some partitions (`fragment`). If not set, fail.
+   */
   readonly orFlawed?: boolean;
 }
 
 export interface Found {
   readonly found: Judged;
-  /** The newer backups that could not be used, newest first, each with the reason. */
+  /** The backups that are newer than `found` and could not be used, newest first, each with the reason. */
   readonly skipped: readonly Trouble[];
   /**
-   * If the destination also has backups of other clusters: the newest good one of each. Empty if the caller has named a
-   * backup or a cluster.
+   * If the destination also has backups of other clusters: the newest backup of each that is rated `whole` or
+   * `partial`. Empty if the caller has named a backup or a cluster.
    */
   readonly others: readonly Judged[];
 }
 
 /**
- * Finds the newest backup that fits `wish` and is `whole` or `partial`.
+ * Chooses the backup to restore: the newest that fits `wish` and has all members (`whole`) or enough replicas of each
+ * partition (`partial`). A worse one is chosen only if `wish` names its exact time, or sets `orFlawed`.
  * @throws DataFolderError if there is none, with a description of the backups that do exist
  */
 export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> {
@@ -79,12 +84,15 @@ export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> 
 const TORN =
   "its members' snapshots are not of one moment, so transactions, streams and changes of tables may be restored in part";
 
-/** For messages: the state of a backup that is not `whole`, followed by what it lacks. */
+/** Describes an incomplete backup for a message: its rating, such as `partial`, followed by what it lacks. */
 export function verdictOf(judged: Judged): string {
   return `${judged.state === "fragment" ? "a fragment" : judged.state}: ${lackOf(judged)}`;
 }
 
-/** For messages: what a backup that is not `whole` lacks. */
+/**
+ * Says for a message what is wrong with a backup that is not rated `whole`: which members it lacks, and what that means
+ * for its partitions, or that its snapshots are not of one moment.
+ */
 export function lackOf({ state, missing, partitions }: Judged): string {
   const members = `it lacks ${missing.map(({ name, why }) => `${name} (${why})`).join(", ")}`;
   if (state === "torn") return missing.length === 0 ? TORN : `${members}, and ${TORN}`;

@@ -9,15 +9,16 @@ export const states = ["lost", "fragment", "torn", "partial", "whole"] as const;
 /**
  * The rating of a backup.
  *
- * `whole`: it has all members.
+ * `whole`: it has all members, and their snapshots are of one moment.
  *
- * `partial`: it lacks members, but has enough replicas of each partition.
+ * `partial`: it lacks members, but has enough replicas of each partition to contain every write that a majority of its
+ * owners acknowledged.
  *
  * `torn`: it has enough replicas, but their snapshots are not of one moment, so it may hold half of a transaction.
  *
  * `fragment`: it has too few replicas of some partitions.
  *
- * `lost`: it has no member.
+ * `lost`: the files of no member can be restored.
  */
 export type State = (typeof states)[number];
 
@@ -39,7 +40,11 @@ export function isGood(state: State): boolean {
   return isAtLeast(state, "partial");
 }
 
-/** Groups the partitions by their owners. `isFilled` is false for an owner that is still receiving the partition. */
+/**
+ * Groups the partitions by their owners, for a backup's catalog. Each group says how many of those owners the backup
+ * must include to have every write that a majority acknowledged. `isFilled` is false for an owner that is still
+ * receiving the partition, which then does not count.
+ */
 export function partitionGroups(
   ring: readonly { readonly partition: number; readonly owners: readonly string[] }[],
   isFilled: (member: string, partition: number) => boolean = () => true,

@@ -27,8 +27,9 @@ export class FolderStore implements BackupStore {
     const path = join(this.place, name);
     const folder = dirname(path);
     const unfinished = `${path}${UNFINISHED}`;
-    // New files get the owner of the catalogs' directory, because the destination's top directory may belong to root,
-    // as that of a mounted volume does.
+    // If this runs as root, new files are given to the user who owns the directory of the backup catalogs, so that this
+    // user can still read and prune them. The destination's top directory is not used for that, because it may belong
+    // to root, as that of a mounted volume does.
     const owner = otherOwnerOf(join(this.place, CATALOGS_FOLDER));
     const file = await created(unfinished, owner);
     try {
@@ -80,8 +81,8 @@ export class FolderStore implements BackupStore {
 }
 
 /**
- * Creates a file and its parent directories. It retries, because another process that prunes removes empty directories,
- * and may do so between our creating the directory and our opening the file.
+ * Creates a file and its parent directories. It retries a few times, because another process that prunes old backups
+ * removes empty directories, and may do so between our creating the directory and our opening the file.
  */
 async function created(path: string, owner: Owner | undefined): Promise<FileHandle> {
   for (let attempt = 1; ; attempt++) {

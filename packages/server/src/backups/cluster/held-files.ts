@@ -9,13 +9,15 @@ import { piecesToKeep } from "./pieces.js";
 import type { Cataloged, Place } from "./place.js";
 
 /**
- * The most ids of files that a request to a member lists as already stored. The member would refuse a larger request.
+ * The request for a member's snapshot lists the ids of the files that the destination already has, so that the member
+ * leaves them out. It lists at most this many, because the member would refuse a larger request.
  */
 const HAVE_MAX = 50_000;
 
 /**
- * For each file of one member, the pieces at its start that the destination already holds. A file keeps its `id` only
- * if all its pieces are there, because the member leaves out the whole file when it is sent that id.
+ * What the backup destination already has of one member's files, so that an incremental backup need not download it
+ * again. For each file, these are the stored byte ranges (pieces) from its start on. A file keeps its `id` here only if
+ * all its pieces are there, because a member that is sent the id leaves out the whole file.
  */
 export class HeldFiles {
   static readonly none = new HeldFiles("", []);
@@ -30,8 +32,9 @@ export class HeldFiles {
   }
 
   /**
-   * Collects the usable pieces from the newest of `backups` that includes the member. For each file with a missing or
-   * damaged piece, it adds the reason to `faults`.
+   * Collects the stored pieces that a new backup can reuse, from the newest of `backups` that includes the member. A
+   * file's pieces are taken from its start, up to the first that is missing or damaged, whose problem is added to
+   * `faults`, or up to the number that `piecesToKeep` allows.
    */
   static async of(place: Place, backups: readonly Cataloged[], member: string, faults: string[]): Promise<HeldFiles> {
     const newest = backups.findLast(({ backup }) => backup.members.some(({ name }) => name === member));
@@ -42,8 +45,8 @@ export class HeldFiles {
     for (const file of files) {
       const pieces: Piece[] = [];
       for (const piece of file.pieces.slice(0, kept.get(file))) {
-        // A catalog of format 1 has no checksum with which to verify an encrypted file, so the member sends that file
-        // again.
+        // A catalog of format 1 has no checksum with which to verify an encrypted file, so that file is not reused, and
+        // the member sends it again.
         if (newest.backup.recipients.length > 0 && piece.encrypted === undefined) break;
         const fault = await place.faultOf(piece, newest.backup);
         if (fault !== undefined) {
@@ -70,7 +73,10 @@ export class HeldFiles {
     return new HeldFiles(this.from, files);
   }
 
-  /** The held files and pieces, in the form in which the request for a snapshot tells them to the member. */
+  /**
+   * What the request for a snapshot tells the member to leave out: the ids of the files that the destination has whole,
+   * and the sizes and checksums of the stored pieces of all other files.
+   */
   get told(): Held {
     const files = [...this.#files.values()];
     return {
@@ -83,7 +89,7 @@ export class HeldFiles {
 
   /**
    * The stored pieces that supply the bytes which the member has left out at the start of a file.
-   * @throws BrokenBackupError if the member has left out bytes that we do not hold
+   * @throws BrokenBackupError if those bytes do not match the pieces that the destination has
    */
   leftOutOf({ name, id, isHeld, heldBytes }: StreamedFile): Piece[] {
     const file = this.#files.get(name);

@@ -35,8 +35,8 @@ export async function openStore(
 }
 
 /**
- * Resolves `.` and `..` in an S3 path. Servers and proxies resolve them in an object's path, but not in the prefix of a
- * listing, so a listing would not find the files that were uploaded.
+ * Resolves `.` and `..` in the folder of an S3 address. Servers and proxies resolve them in an object's path, but not
+ * in the prefix of a listing, so without this step a listing would not find the files that were uploaded.
  */
 function plainFolder(folder: string, place: string): string {
   const parts: string[] = [];

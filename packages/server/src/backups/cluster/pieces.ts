@@ -5,15 +5,21 @@
  * piece.
  */
 
-/** The most pieces that one file may consist of. */
+/**
+ * The most separately stored byte ranges (pieces) that a growing file may consist of in a backup. Each incremental
+ * backup adds one, and each costs a request in a restore. At this number, the next backup uploads the file's later
+ * pieces again, as a single one.
+ */
 export const PIECES_MAX = 100;
 /**
- * A closed file is one that never changes again. Beyond one piece each, a member's closed files may together have this
- * many extra pieces, and one more for each {@link SPARE_BYTES} of their size.
+ * Limits how fragmented a backup stores a member's closed files, which never change again. Beyond one piece (stored
+ * byte range) each, they may together have this many extra pieces, and one more for each {@link SPARE_BYTES} of their
+ * total size. Above that, the files with the most pieces are uploaded again, each as a single piece.
  */
 export const SPARE_PIECES = 50;
 /**
- * Larger files are allowed more pieces, so that the large pieces of a member with a high write rate are not uploaded
+ * For each this many bytes of a member's finished log files, a backup may store them in one more separate piece before
+ * it uploads files again to join their pieces. So the large pieces of a member with a high write rate are not uploaded
  * twice.
  */
 export const SPARE_BYTES = 16 * 1024 * 1024;
@@ -25,7 +31,10 @@ interface Pieced {
   readonly pieces: readonly { readonly bytes: number }[];
 }
 
-/** For each file in a member's last backup, how many of its first pieces the next backup may reuse. */
+/**
+ * For each file in a member's last backup, how many of its first pieces (stored byte ranges) the next backup may reuse.
+ * The rest of the file is uploaded again as one piece, which keeps the number of pieces bounded.
+ */
 export function piecesToKeep(files: readonly Pieced[]): ReadonlyMap<Pieced, number> {
   const kept = new Map(files.map((file) => [file, file.id === undefined ? ofOpenFile(file) : file.pieces.length]));
   const closed = files.filter(({ id }) => id !== undefined);
@@ -40,11 +49,11 @@ export function piecesToKeep(files: readonly Pieced[]): ReadonlyMap<Pieced, numb
 }
 
 /**
- * How many pieces to keep of a file that is still growing. At {@link PIECES_MAX}, the later pieces are replaced by a
- * single one. Replacing all of them each time would upload the file's start again and again, and replacing only a few
- * would soon reach the limit again. So this picks the position with the lowest ratio of bytes to upload to the fourth
- * power of the pieces saved. In simulations of steady and of bursty writers, that power uploaded each byte about three
- * times at most.
+ * How many of the first pieces (stored byte ranges) of a growing file the next backup reuses. Below {@link PIECES_MAX}
+ * pieces, that is all. At that limit, the later pieces are uploaded again as a single one. Replacing all of them each
+ * time would upload the file's start again and again, and replacing only a few would soon reach the limit again. So
+ * this picks the position with the lowest ratio of bytes to upload to the fourth power of the pieces saved. In
+ * simulations of steady and of bursty writers, that power uploaded each byte about three times at most.
  */
 function ofOpenFile({ bytes, pieces }: Pieced): number {
   if (pieces.length < PIECES_MAX) return pieces.length;

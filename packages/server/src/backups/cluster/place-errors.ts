@@ -17,7 +17,7 @@ export class ExpiredKeysError extends S3Error {}
 export const UNARCHIVE = "to use this backup, first fetch its files from the archive with `aws s3api restore-object`";
 
 /**
- * The HTTP proxy refuses to open a tunnel, or the environment variable that names it is invalid. A retry would fail as
- * well.
+ * The HTTP proxy refuses to open a tunnel to the S3 server, or the environment variable that names it is invalid. A
+ * retry would fail as well.
  */
 export class ProxyRefusal extends Error {}

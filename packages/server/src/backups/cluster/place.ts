@@ -22,7 +22,10 @@ import type { BackupStore, ListedFile } from "./store.js";
 export interface Cataloged {
   readonly name: string;
   readonly backup: Backup;
-  /** The stamp of the backup's catalog file, which changes when that file is written again. */
+  /**
+   * The version of the backup's catalog file, made of its ETag or modification time. While it stays the same, the
+   * catalog need not be downloaded again.
+   */
   readonly stamp?: string | undefined;
 }
 
@@ -88,7 +91,8 @@ export async function readCatalogs(store: BackupStore, known: readonly Cataloged
 }
 
 /**
- * Makes `backup` share the objects for files that are equal in `other`, so that a hundred catalogs take little more
+ * Returns a copy of the catalog `backup` in which each file's entry is the very object from the catalog `other`, if
+ * that has an equal one. Successive backups list mostly the same files, so a hundred catalogs then take little more
  * memory than one.
  */
 function sharing(backup: Backup, other: Backup | undefined): Backup {
@@ -99,8 +103,8 @@ function sharing(backup: Backup, other: Backup | undefined): Backup {
 
 export interface ReadOptions {
   /**
-   * Read and hash the files even if their stamps are unchanged, because a failing disk can corrupt a file without
-   * changing its stamp.
+   * Check a stored file by reading and hashing it, even if its ETag or modification time (its `stamp`) is unchanged. A
+   * failing disk can corrupt a file without changing those.
    */
   readonly verify?: boolean | undefined;
   /**
@@ -112,15 +116,19 @@ export interface ReadOptions {
 
 export class Place implements Catalogs {
   /**
-   * The SHA-256 of stored files by path: either computed by reading the file, or taken from a catalog because its stamp
-   * is unchanged.
+   * The SHA-256 of the destination's files by path. Each was computed by reading the file, or taken from a catalog
+   * because the file's ETag or modification time is still the one that the catalog has recorded.
    */
   readonly #checksums = new Map<string, Promise<string>>();
-  /** The paths of the stored files that could not be read. */
+  /**
+   * The paths of the stored files that could not be read. The next backup tries them again, and does not reuse that
+   * failure.
+   */
   readonly #unread = new Set<string>();
   /**
-   * Whether S3 has archived a file, for files whose listing does not tell. These responses are reused only within one
-   * backup, because S3 may archive a file at any time, and a new backup must not rely on an archived piece (I1176).
+   * Caches, by path, whether S3 has moved a file to an archive tier, for files whose listing does not tell. The cache
+   * lasts only for one backup, because S3 may archive a file at any time, and a new backup must not reuse a file that a
+   * restore cannot read (I1176).
    */
   #archived = new Map<string, Promise<boolean>>();
 
@@ -132,19 +140,21 @@ export class Place implements Catalogs {
   ) {}
 
   /**
-   * Lists the destination's catalogs and files. A piece counts as intact without being read if a catalog has recorded
-   * its present stamp. Otherwise it was written again or copied, and `faultOf` reads it.
+   * Reads the destination's catalogs, and lists its files. Unless `verify` is set, a stored piece is taken to have the
+   * right checksum if its ETag or modification time (its `stamp`) is one that a catalog has recorded. Otherwise it may
+   * have been written again or copied, and `faultOf` will read it.
    */
   static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
     const { backups, unreadable } = await readCatalogs(store, verify ? [] : earlier?.backups);
-    // The files are listed after the catalogs. A backup stores its files before its catalog, so this listing has them
-    // all.
+    // The files are listed after the catalogs. A backup stores its files before its catalog, so this listing includes
+    // the files of every catalog that was just read.
     const files = new Map((await store.list(FILES_FOLDER)).map((file) => [file.name, file]));
     // List the catalogs again: a backup that another process has pruned meanwhile lacks its files, and would seem
     // damaged.
     const still = new Set(await listBackups(store));
     const isThere = ({ name }: { readonly name: string }): boolean => still.has(name);
-    // With `--keep 1`, a newer backup may have replaced all the backups that we have read. Then start again.
+    // Another process may have taken a new backup meanwhile, and pruned all those that we have read, as `--keep 1`
+    // does. Then start again, so that the destination does not seem empty.
     if (still.size > 0 && ![...backups, ...unreadable].some(isThere))
       return await Place.read(store, { verify, earlier });
     const place = new Place(store, backups.filter(isThere), unreadable.filter(isThere), files);
@@ -155,14 +165,18 @@ export class Place implements Catalogs {
         place.#checksums.set(piece.stored, Promise.resolve((piece.encrypted ?? piece).sha256));
       }
     }
-    // Reuse the earlier checksums, except for files that could not be read, which are tried again, and for files
-    // without a stamp, which may have changed.
+    // Reuse the checksums that this process computed at its last look at the destination, for files that are unchanged.
+    // Files that could not be read then are tried again, and so are files without an ETag or modification time
+    // (`stamp`), which may have changed unnoticed.
     if (earlier !== undefined)
       place.#learn(earlier, (stored) => !earlier.#unread.has(stored) && files.get(stored)?.stamp !== undefined);
     return place;
   }
 
-  /** Lists the destination again within one backup, without reading its unchanged files a second time. */
+  /**
+   * Returns a new view of the destination, for use later in the same backup run. It keeps what this view has learned
+   * about unchanged files, so that they are not read a second time.
+   */
   async again(): Promise<Place> {
     const place = await Place.read(this.store, { earlier: this });
     place.#learn(this, () => true);
@@ -191,7 +205,10 @@ export class Place implements Catalogs {
     return { name, backup, members, missing, isDamaged: damaged.length > 0, ...coverageOf(backup, members) };
   }
 
-  /** Why a piece of `backup` cannot be restored, as a message. Undefined if the piece is intact. */
+  /**
+   * Why a piece of `backup` cannot be restored, as a message: its file is gone, archived, unreadable or damaged.
+   * Undefined if no problem is found. The file is downloaded only if its checksum is not known yet.
+   */
   async faultOf(piece: Piece, backup: Backup): Promise<string | undefined> {
     const { stored } = piece;
     const listed = this.files.get(stored);

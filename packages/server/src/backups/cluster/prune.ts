@@ -6,8 +6,9 @@ import { listNotes, needsOf, removeNote } from "./running.js";
 
 const HOUR_MS = 3_600_000;
 /**
- * A backup that has not written its catalog after this time is taken to have been killed. Pruning then removes its
- * files, and its note in `running/` (see running.ts).
+ * A backup that has not written its catalog this long after it began is taken to have been killed, and pruning removes
+ * the files that it uploaded. After the same time, pruning removes the note in `running/` with which a backup or
+ * restore protects the older files that it needs.
  */
 const ABANDONED_MS = 24 * HOUR_MS;
 
@@ -22,8 +23,8 @@ export interface Retention {
 }
 
 /**
- * For each rule, maps a backup's time to its period, of which the rule keeps one backup. Hours and days are in UTC, so
- * that all processes agree on them.
+ * For each retention rule, maps a backup's time to a period, of which the rule keeps one backup. For `keep`, each
+ * backup is a period of its own. Hours and days are in UTC, so that all processes agree on them.
  */
 const periods: Readonly<Record<keyof Retention, (at: number) => number>> = {
   keep: (at) => at,
@@ -38,8 +39,9 @@ export function prunes(retention: Retention): boolean {
 }
 
 /**
- * Whether a rule keeps the backup of the time `at`. `newer` has the times of the newer backups that are kept and are
- * rated at least as well.
+ * Whether any retention rule keeps the backup that began at `at`. `newer` has the times of the newer backups that are
+ * kept and are at least as complete. A rule keeps this backup if those neither use up the rule's count, nor include one
+ * of the same hour or day.
  */
 function isKept(at: number, newer: readonly number[], retention: Retention): boolean {
   return rules.some((rule) => {
@@ -49,16 +51,18 @@ function isKept(at: number, newer: readonly number[], retention: Retention): boo
 }
 
 /**
- * Removes each backup of `cluster` that no rule keeps, and returns how many it has removed. A backup is only displaced
- * by a newer one that is rated at least as well, so that incomplete backups do not push out complete ones (I962).
- * Backups of other clusters stay, and so do those whose catalogs cannot be read.
+ * Removes each backup of `cluster` that no retention rule keeps, with the files that only it needs, and returns how
+ * many backups it has removed. Without any rule, it removes nothing. A backup is only displaced by a newer one that is
+ * rated at least as well, so that incomplete backups do not push out complete ones (I962). Backups of other clusters
+ * stay, and so do those whose catalogs cannot be read.
  */
 export async function pruneBackups(place: Place, cluster: string, retention: Retention): Promise<number> {
   if (!prunes(retention)) return 0;
   const kept: { readonly at: number; readonly state: State }[] = [];
   const removed: Cataloged[] = [];
   for (const each of place.backups.filter(({ backup }) => backup.cluster === cluster).toReversed()) {
-    // Rate the backup as it was taken, not as it is now: its files may only be archived, or unreachable for the moment.
+    // Rate this backup by the members that it had when it was taken, not by what can be read now. Its files may only be
+    // archived, or unreachable for the moment, and that must not let a less complete backup displace it.
     const names = each.backup.members.map(({ name }) => name);
     const taken = coverageOf(each.backup, names).state;
     const newer = kept.filter(({ state }) => isAtLeast(state, taken)).map(({ at }) => at);
@@ -75,7 +79,10 @@ export async function pruneBackups(place: Place, cluster: string, retention: Ret
 async function removeFiles(place: Place, removed: readonly Cataloged[]): Promise<void> {
   const { store } = place;
   const needed = new Set<string>();
-  /** The names of the backups whose catalog or note cannot be read, so that we cannot tell which files they need. */
+  /**
+   * The names of the backups whose needed files are unknown, because their catalog cannot be read, or, for one that is
+   * still running, its note in `running/`. No file that they might use is removed.
+   */
   const unknown: string[] = [];
   for (const note of await listNotes(store)) {
     if (isAbandoned(note.name)) {
@@ -86,19 +93,19 @@ async function removeFiles(place: Place, removed: readonly Cataloged[]): Promise
     if (needs === undefined) unknown.push(note.name);
     for (const stored of needs ?? []) needed.add(stored);
   }
-  // The catalogs are read after the notes. A backup writes its catalog before it removes its note, so we see one of the
-  // two.
+  // A running backup lists the files that it needs in a note, and a finished one in its catalog. It writes the catalog
+  // before it removes the note. So by reading the catalogs after the notes, we see at least one of the two.
   const { backups, unreadable } = await readCatalogs(store, place.backups);
   unknown.push(...unreadable.map(({ name }) => name));
-  // Keep the files of a backup that another process has just pruned too: a new backup that began after we read the
-  // notes may be reusing them.
+  // Also keep the files of backups that `place` still lists, but that another process has pruned since. A backup that
+  // began after we read the notes of the running backups may be reusing those files.
   const kept = new Set([...place.backups.filter((each) => !removed.includes(each)), ...backups]);
   for (const { backup } of kept) for (const { stored } of piecesOf(backup)) needed.add(stored);
   const freed = new Set(removed.flatMap(({ backup }) => piecesOf(backup).map(({ stored }) => stored)));
   for (const stored of place.files.keys()) {
     const by = storedBy(stored);
-    // A backup only uses files that it or an earlier backup has stored. So an unreadable one protects only the files up
-    // to its time.
+    // A backup only uses files that it or an earlier backup has stored. So for a backup whose list of files cannot be
+    // read (`unknown`), we keep all files that were stored by it or before it, and no later ones.
     if (needed.has(stored) || unknown.some((name) => by <= name)) continue;
     if (freed.has(stored) || isAbandoned(by)) await store.remove(stored);
   }

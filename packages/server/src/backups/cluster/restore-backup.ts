@@ -30,8 +30,9 @@ export interface RestoreBackupOptions {
   /** The name of the one member to restore. Undefined to restore all members. */
   readonly member: string | undefined;
   /**
-   * The label of the new cluster, as for {@link restoreFolder}. When all members are restored without one, a random
-   * label is used.
+   * The label from which the restored members derive the id of their new cluster, so it must be the same for all of
+   * them. If it is undefined, a single member is restored to rejoin its running cluster, and a restore of all members
+   * uses a random label.
    */
   readonly newCluster: string | undefined;
   /** Reports progress: called with the size of each chunk that was downloaded. */
@@ -63,10 +64,14 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
   return await holding(options, () => staged([data], (folder) => restoreMember(options, member, folder, newCluster)));
 }
 
-/** Writes a note in `running/` that keeps other processes from pruning the backup's pieces while `read` runs (I963). */
+/**
+ * Runs `read`, and meanwhile keeps a note in the destination's `running/` that lists the backup's stored files, so that
+ * other processes do not prune them (I963).
+ */
 async function holding<T>({ store, found }: RestoreBackupOptions, read: () => Promise<T>): Promise<T> {
   const needs = piecesOf(found.backup).map(({ stored }) => stored);
-  // A failure to write the note is ignored, because a restore must also work with read-only credentials.
+  // If the note that protects the files from pruning cannot be written, the restore goes on without it, because a
+  // restore must also work with read-only credentials.
   const note = await writeNote(store, backupName(Date.now()), needs).catch(() => undefined);
   try {
     return await read();

@@ -17,7 +17,10 @@ const note = z.object({ needs: z.array(z.string()) });
 
 export interface Note {
   readonly path: string;
-  /** The time at which the note's backup or restore began, in the form of a backup's name. */
+  /**
+   * When the backup or restore that wrote this note began, as a UTC time in the form of a backup's name. Pruning uses
+   * it to recognize the notes that killed processes have left.
+   */
   readonly name: string;
 }
 
@@ -35,7 +38,10 @@ export async function listNotes(store: BackupStore): Promise<readonly Note[]> {
   return notes.filter(({ name }) => timeOf(name) !== undefined);
 }
 
-/** The paths of the pieces that a note protects from pruning. Undefined if the note cannot be read. */
+/**
+ * Reads the note of a running backup or restore: the paths of the stored files that it needs, which pruning must keep.
+ * Undefined if the note cannot be read.
+ */
 export async function needsOf(store: BackupStore, { path }: Note): Promise<readonly string[] | undefined> {
   try {
     return note.parse(JSON.parse((await wholeOf(await store.get(path))).toString())).needs;
@@ -45,8 +51,8 @@ export async function needsOf(store: BackupStore, { path }: Note): Promise<reado
 }
 
 /**
- * Removes a note, and never fails: the credentials may lack the permission to delete, and a note that stays does no
- * harm.
+ * Removes the note with which a running backup or restore has protected files from pruning. Errors are ignored: the
+ * credentials may lack the permission to delete, and a note that stays only delays the pruning of those files by a day.
  */
 export async function removeNote(store: BackupStore, { path }: Note): Promise<void> {
   await store.remove(path).catch(() => undefined);

@@ -20,8 +20,8 @@ export interface S3Settings {
   /** The certificate authorities to trust, in PEM format, from `AWS_CA_BUNDLE`. */
   readonly ca: string | undefined;
   /**
-   * Whether the AWS configuration files are read. False if the environment has the credentials and names no profile,
-   * because a file in the home directory must not send those credentials to another server.
+   * Whether the AWS configuration files are read. False if the environment has the credentials and names no profile, so
+   * that an endpoint in those files cannot direct requests with these credentials to another server.
    */
   readonly readsProfile: boolean;
   /** The environment, from which HTTPS_PROXY, HTTP_PROXY and NO_PROXY are read. */
@@ -73,7 +73,7 @@ function certificatesIn(path: string): string {
  */
 export async function createS3Client(settings: S3Settings): Promise<S3Client> {
   const { keys, endpoint, region, readsProfile } = settings;
-  // Otherwise the SDK prints at every start which versions of Node.js its future releases will need.
+  // Without this variable, the SDK prints at every start which versions of Node.js its future releases will need.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const profile = readsProfile ? new S3Client().config : undefined;
   const server = endpoint ?? (await profile?.serviceConfiguredEndpoint?.());
@@ -85,13 +85,15 @@ export async function createS3Client(settings: S3Settings): Promise<S3Client> {
     ignoreConfiguredEndpointUrls: !readsProfile,
     // Read the credentials file again, because another program may have renewed the credentials in it.
     ignoreCache: true,
-    // The SDK cannot send a stream a second time, so `S3Store` does the retries itself.
+    // The SDK's retries are turned off, because it cannot send a streamed body a second time. `S3Store` retries
+    // requests itself.
     maxAttempts: 1,
     // Many S3-compatible servers do not understand the trailing checksums that the SDK sends by default.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: handlerFor(settings),
-    // The SDK would log a warning for each failed upload, also for one that succeeds when it is retried.
+    // The SDK's log is silenced, because it would have a warning for each failed upload, also for one that succeeds
+    // when it is retried.
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
   };
   return new S3Client(config);
@@ -100,9 +102,9 @@ export async function createS3Client(settings: S3Settings): Promise<S3Client> {
 type Handler = Pick<S3Client["config"]["requestHandler"], "handle">;
 
 /**
- * Sends each request directly or through a proxy's tunnel, by the same rule for the proxy variables that links between
- * sites use (I1177). The choice is made for each request, because its host may be the bucket's or that of Amazon's
- * token service.
+ * Creates the S3 client's HTTP handler, which sends each request directly or through an HTTP proxy's tunnel. It
+ * interprets HTTPS_PROXY, HTTP_PROXY and NO_PROXY as links between sites do (I1177). The choice is made for each
+ * request, because its host may be the bucket's or that of Amazon's token service.
  */
 function handlerFor({ ca, env }: S3Settings): Handler {
   const direct = handlerWith(undefined, new HttpsAgent({ keepAlive: true, ...(ca && { ca }) }));

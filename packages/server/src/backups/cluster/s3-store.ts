@@ -29,14 +29,15 @@ import type { BackupStore, ListedFile } from "./store.js";
 /** The backoff before each retry of a request. */
 const PAUSES_MS: readonly number[] = [250, 500, 1_000, 2_000, 4_000];
 /**
- * S3 errors that are worth a retry although their status is 400 or 403. After `RequestTimeTooSkewed`, the SDK corrects
- * its clock.
+ * S3 errors that are worth a retry although their status is 400 or 403. After `RequestTimeTooSkewed`, the SDK adjusts
+ * the time with which it signs requests, so the retry can succeed.
  */
 const PASSING = new Set(["RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted", "RequestTimeTooSkewed"]);
 const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
 /**
- * The age up to which an object in Intelligent-Tiering cannot have been archived: that takes at least 90 days, less one
- * day for clock skew.
+ * The age up to which an object in S3's storage class Intelligent-Tiering cannot have been moved to an archive tier,
+ * where it cannot be read. S3 does that after 90 days at the earliest; one day is taken off for clock skew. A younger
+ * object that was once found readable is not checked again.
  */
 const UNARCHIVED_MS = 89 * 86_400_000;
 
@@ -46,7 +47,10 @@ type Failure = NodeJS.ErrnoException & Partial<Pick<S3ServiceException, "$metada
 export class S3Store implements BackupStore {
   readonly #bucket: string;
   readonly #prefix: string;
-  /** The names of the files in Intelligent-Tiering that were not archived when this process last asked S3. */
+  /**
+   * The names of the files in Intelligent-Tiering that were not archived when this process last asked S3. While such a
+   * file is too young for S3 to archive it, that request is not repeated.
+   */
   readonly #unarchived = new Set<string>();
   #settings: S3Settings;
   #client: Promise<S3Client> | undefined;
@@ -162,8 +166,8 @@ export class S3Store implements BackupStore {
   }
 
   /**
-   * Discards the S3 client if a new one may succeed: with renewed credentials, or in the region that the server has
-   * named. Returns whether it did.
+   * After a failed request, discards the cached S3 client if a new one may succeed: the credentials have expired and
+   * may have been renewed, or the server has named another region for the bucket. Returns whether it did.
    */
   #renewed({ name, $response }: Failure, used: S3Settings): boolean {
     const region = $response?.headers["x-amz-bucket-region"];

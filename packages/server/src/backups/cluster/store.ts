@@ -5,7 +5,7 @@
 
 export interface ListedFile {
   readonly name: string;
-  /** The file's size as it is stored, so after encryption. */
+  /** The file's size in the destination. For an encrypted file, that is the size after encryption. */
   readonly bytes: number;
   /** The file is in a storage class such as Glacier, and cannot be read until it is restored from there. */
   readonly isArchived: boolean;
@@ -15,8 +15,8 @@ export interface ListedFile {
    */
   readonly askIfArchived?: (() => Promise<boolean>) | undefined;
   /**
-   * A text that changes whenever the file is written again, made from its ETag or its modification time. Without a
-   * stamp, the file must be read to know that it is unchanged.
+   * A text that changes whenever the file is written again, made from its ETag or its modification time. If the
+   * destination gives neither, this is undefined, and the file must be read to know that it is unchanged.
    */
   readonly stamp?: string | undefined;
 }

@@ -35,7 +35,7 @@ export interface BackupSource {
   readonly away: string | undefined;
   /**
    * Downloads the snapshot that the member took for the cut with this id, or a new snapshot if there is no cut. The
-   * member leaves out the bytes that are `held`.
+   * member leaves out the bytes that the destination already has, which `held` describes.
    */
   snapshot(held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>>;
 }
@@ -47,20 +47,22 @@ export interface BackupOptions {
   readonly via?: string;
   readonly members: readonly BackupSource[];
   /**
-   * Has the members take snapshots that together show one moment (a cut). If that fails, each member takes a snapshot
-   * independently, and the backup is rated `torn`.
+   * Has the members take snapshots that together show one moment (a cut). If that fails and `canRepeat` is not set,
+   * each member takes a snapshot independently. The backup is then rated `torn` at best, since it may hold half of a
+   * transaction.
    */
   readonly cut: () => Promise<CutView>;
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
   readonly partitions: readonly PartitionGroup[];
-  /** Read and verify all files of earlier backups before reusing them. */
+  /** Download the files of the cluster's earlier backups and compare their checksums, before any of them is reused. */
   readonly verify?: boolean;
   /** The destination as it was after this process's last backup, so that its catalogs need not be downloaded again. */
   readonly earlier?: Place | undefined;
   /**
-   * The caller can try again. So if the cut fails or misses a member, store nothing, and throw
-   * {@link MissedMomentError}.
+   * Set if the caller can try the backup again. If the members then fail to take their snapshots at one moment, or a
+   * reachable member takes none, the backup stores nothing and throws {@link MissedMomentError}. Without it, such a
+   * flawed backup is stored.
    */
   readonly canRepeat?: boolean;
 }
@@ -76,9 +78,10 @@ export interface TakenBackup {
 }
 
 /**
- * The longest time between the first and the last member's snapshot. Members keep the tombstone of a deleted key for at
- * least `operationMemoryMs`. If one member's snapshot were from before the delete, and the others' from after the
- * tombstone was removed, a restore would bring the key back.
+ * A member is left out of a backup if its snapshot begins to arrive more than this long after the members were asked
+ * for theirs. That bounds the time between the snapshots. Members keep a tombstone for at least `operationMemoryMs`. If
+ * one member's snapshot were from before a delete, and the others' from after its tombstone was removed, a restore
+ * would bring the key back.
  */
 const SPREAD_MS_MAX = limits.operationMemoryMs / 2;
 
@@ -151,8 +154,9 @@ async function heldFiles(
 }
 
 /**
- * Chooses a name that no other backup has, and writes the note that keeps other processes from pruning the held pieces.
- * `usable` has the pieces that are safe to reuse: those whose backup was not pruned before the note was written.
+ * Starts a backup: chooses a start time, and so a name, that no other backup has, and writes a note in `running/` that
+ * keeps other processes from pruning the stored pieces that it wants to reuse (`held`). `usable` has those that are
+ * safe to reuse: their backup was not pruned before the note was written, and has an earlier name.
  */
 async function begin(
   store: BackupStore,
@@ -165,8 +169,9 @@ async function begin(
     const notes = await listNotes(store);
     const names = await listBackups(store);
     if (!names.includes(note.name) && !notes.some(({ name, path }) => name === note.name && path !== note.path)) {
-      // Pieces of a backup with a later name, which a wrong clock can produce, are not reused. Pruning assumes that a
-      // backup needs only earlier pieces.
+      // A backup's name is its start time, so after a wrong clock an existing backup may have a later name than this
+      // one. Its pieces are not reused, because pruning assumes that a backup needs only pieces of its own or of
+      // earlier names.
       const isEarlier = ({ stored }: Piece): boolean => storedBy(stored) < note.name;
       const listed = [...held].filter(([, { from }]) => names.includes(from));
       const usable = new Map(listed.map(([member, files]) => [member, files.while(isEarlier)]));
@@ -220,7 +225,7 @@ async function receiveAll(
         if (error instanceof UnwritableError) unwritable = error;
         missing.push({ name, why: (error as Error).message });
         // Remove the failed member's files, since repeated attempts would fill the destination. What cannot be removed
-        // now is pruned after a day.
+        // now is removed by a pruning a day or more later.
         await removeFolder(store, folder).catch(() => undefined);
         return undefined;
       }

@@ -47,8 +47,8 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const format = await readFile(formatFile);
       const isCopied = await snapshot(from, join(target, LOG_FOLDER));
-      // If FORMAT has changed, a newer release has begun to migrate the directory, and the copy may mix records of both
-      // formats.
+      // If the file FORMAT has changed during the copy, a newer release has begun to migrate the directory, and the
+      // copy may mix records of both formats.
       if (isCopied && format.equals(await readFile(formatFile))) return await finish(data, target, format);
       await rm(join(target, LOG_FOLDER), { recursive: true });
       await mkdir(join(target, LOG_FOLDER), PRIVATE_FOLDER);
@@ -64,8 +64,8 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
 }
 
 /**
- * Copies or links the log's files. Returns false if the set of segments has changed meanwhile, so that the caller must
- * start again.
+ * Copies or links the log's files. Returns false if the running node has added or removed segments meanwhile. The
+ * caller must then start again.
  */
 async function snapshot(from: string, to: string): Promise<boolean> {
   const manifest = await readFile(join(from, MANIFEST));
@@ -113,8 +113,8 @@ async function finish(data: string, target: string, format: Buffer): Promise<Bac
   const owner = await ownerOf(log, await createPrimitives());
   if (owner === undefined)
     throw new DataFolderError(`${resolve(data)} does not identify its member: its identity can't be read`);
-  // FORMAT is written last. A directory without it does not count as a backup, so an interrupted copy is never taken
-  // for one.
+  // The file FORMAT is written last. A directory without it does not count as a backup, so an interrupted copy is never
+  // taken for one.
   await writeFile(join(target, FORMAT_FILE), format, { flush: true, ...PRIVATE_FILE });
   for (const folder of [log, target, resolve(target, "..")]) await syncFolder(folder);
   const names = await readdir(log);

@@ -9,24 +9,31 @@ import { DataFolderError } from "../../storage/data-folder/errors.js";
 
 export const MAGIC = Buffer.from("KVRMBKUP");
 /**
- * The newest version of the stream. Version 2 added ids, by which whole files are left out, and version 3 can leave out
- * the start of a file. A client gets the version that matches the fields in its request.
+ * The newest version of the format in which a member streams its snapshot to a backup. Version 2 can leave out whole
+ * files that the client already has, and version 3 also the start of a file. A client gets the oldest version that
+ * supports the fields in its request.
  */
 export const STREAM_VERSION = 3;
 export const marks = { end: 0, file: 1, closed: 2, held: 3 } as const;
 export const DIGEST_BYTES = 32;
 /**
- * The fixed part of a file's header: its mark (u8, see `marks`), the length of its name (u16), and its size (u64). The
- * name follows.
+ * The size of the fixed part of each file's header in a backup stream: the kind of entry (u8, one of `marks`), the
+ * length of the file's name (u16), and the file's size (u64). The name follows.
  */
 export const FILE_HEAD_BYTES = 11;
-/** The fixed part of the trailer: `marks.end` (u8), and the number of files (u32). The checksum follows. */
+/**
+ * The size of the fixed part of the trailer that ends a backup stream: `marks.end` (u8), and the number of files (u32).
+ * The checksum follows.
+ */
 export const END_HEAD_BYTES = 5;
-/** The size of the id that follows the name of a closed file, which is one that never changes again. */
+/**
+ * The size of a file's id in a backup stream, where it follows the file's name. Only closed files, which never change
+ * again, have an id. A later backup sends it back to say that it already has the file.
+ */
 export const ID_BYTES = 8;
 /**
- * The size of the number that says how many bytes at a file's start are left out. In version 3 it follows the name and
- * the id.
+ * The size of the field in a backup stream that says how many bytes at a file's start are left out, because the client
+ * already has them. From version 3 of the stream on, it ends the header of each file that is not left out whole.
  */
 export const HELD_BYTES = 8;
 
@@ -37,7 +44,10 @@ export interface BackupFile {
   readonly name: string;
   readonly path: string;
   readonly bytes: number;
-  /** Set only for a file that never changes again: 16 hexadecimal digits that no other file of the member has. */
+  /**
+   * Set only for a file that never changes again: 16 hexadecimal digits that identify its name and contents, by which a
+   * later backup says that it already has the file.
+   */
   readonly id?: string | undefined;
 }
 
@@ -48,7 +58,7 @@ export interface StreamPlan {
 }
 
 export interface SentFile extends BackupFile {
-  /** The client already has this closed file, so the stream carries only its header. */
+  /** The client already has this file, which never changes again, so the stream carries only its header. */
   readonly isHeld: boolean;
   /** How many bytes at the file's start the client already has. The stream leaves them out. */
   readonly heldBytes: number;
@@ -67,9 +77,9 @@ export interface Checkpoint {
 }
 
 /**
- * Produces the stream from byte `offset` on. The final checksum also covers the bytes before `offset`. So the function
- * records a checkpoint at each file in `checkpoints`; given those of an earlier attempt, it reads at most one file
- * again.
+ * Produces a snapshot's backup stream from byte `offset` on, which is above 0 when a download is resumed. The checksum
+ * at the stream's end also covers the bytes before `offset`. So the function saves the running hash at the start of
+ * each file in `checkpoints`. Given those of an earlier attempt, it rereads at most one file's bytes before `offset`.
  */
 export async function* backupStream(
   { version, files }: StreamPlan,

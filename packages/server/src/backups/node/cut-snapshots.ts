@@ -30,7 +30,7 @@ export class CutSnapshots {
     if (oldest !== undefined && this.#kept.size >= limits.backupCutsMax) this.#drop(oldest);
     const folder = join(this.data, `backup-${id}.tmp`);
     const made = this.#link(folder, snapshot).finally(() => snapshot.release());
-    // Prevent an unhandled rejection. `move` awaits the same promise, and reports the failure.
+    // Prevent an unhandled rejection. The method `move` awaits the same promise, and reports the failure.
     made.catch(() => {});
     const expiry = setTimeout(() => this.#drop(id), limits.backupCutKeptMs).unref();
     this.#kept.set(id, { folder, lengths: snapshot.files, made, expiry });
@@ -42,7 +42,8 @@ export class CutSnapshots {
 
   /**
    * Renames the snapshot's directory to `to`, and returns the length that each file had at the moment of the snapshot.
-   * The caller needs these, because the open segments are hard links and keep growing.
+   * The caller must send no more than that, because the files are hard links, and the segments that the node still
+   * writes keep growing. With `checksIdentity`, it fails unless the member's identity can be read from the snapshot.
    * @throws DataFolderError
    */
   async move(

@@ -9,21 +9,24 @@ import type { HeldPiece } from "./snapshot-port.js";
 import { READ_BYTES, type BackupFile } from "./backup-stream.js";
 
 /**
- * How many verified pieces are cached. That is enough for the open segments in backups to some dozens of destinations.
+ * For an incremental backup, a node hashes the byte ranges (pieces) of its log that the destination claims to have. It
+ * remembers this many matches, so that the next backup need not hash them again. That is enough for the growing
+ * segments in backups to some dozens of destinations.
  */
 const REMEMBERED_MAX = 4_096;
 
 export class HeldPieces {
   /**
-   * An LRU cache of the pieces that were found equal to this node's segments, so that the node need not hash them for
-   * every backup.
+   * An LRU cache of the byte ranges (pieces) in backup destinations whose checksums were found to match this node's log
+   * segments, so that the node need not hash them for every backup.
    */
   readonly #equal = new Set<string>();
 
   /**
-   * How many bytes at the start of `file` are equal to the pieces that the destination has. `truncations` is how often
-   * the log has truncated a file so far. It is part of the cache's key, because only between two truncations are a
-   * segment's bytes sure not to change.
+   * How many bytes at the start of `file` the backup destination already has: the total size of its `pieces` of that
+   * file, up to the first whose checksum does not match. `truncations` is how often the log has truncated a file so
+   * far. Matches are cached under that number, because the written bytes of a segment can change only after a
+   * truncation.
    */
   async bytesOf(file: BackupFile, pieces: readonly HeldPiece[], truncations: number): Promise<number> {
     let offset = 0;
@@ -31,7 +34,8 @@ export class HeldPieces {
       if (offset + bytes > file.bytes) break;
       const key = `${truncations} ${file.name} ${offset} ${bytes} ${sha256}`;
       if (!this.#equal.delete(key) && (await checksumOf(file.path, offset, bytes)) !== sha256) break;
-      // Only segments are cached, because they are append-only. The other files can be replaced at any time.
+      // A match is cached only for a segment of the log, because segments are append-only. The other files can be
+      // replaced at any time.
       if (file.name.endsWith(".log")) this.#remember(key);
       offset += bytes;
     }

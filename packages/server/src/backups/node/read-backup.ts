@@ -23,11 +23,17 @@ export interface StreamedFile {
   /** The file's path in the data directory: `FORMAT`, or `log/` and a name. */
   readonly name: string;
   readonly bytes: number;
-  /** Identifies the contents of a file that never changes again. Other files have none. */
+  /**
+   * Identifies the contents of a file that never changes again. Other files have none. A later backup sends the id to
+   * the member to say that it already has the file.
+   */
   readonly id: string | undefined;
   /** The member left out the whole file, because the request listed its id as already stored. */
   readonly isHeld: boolean;
-  /** How many bytes at the file's start the member left out. With `isHeld`, that is the whole file. */
+  /**
+   * How many bytes at the file's start the member left out, because an earlier backup has them. With `isHeld`, that is
+   * the whole file.
+   */
   readonly heldBytes: number;
   /** The file's bytes after `heldBytes`. The caller must read them all before the next file can be parsed. */
   readonly contents: AsyncIterable<Buffer>;

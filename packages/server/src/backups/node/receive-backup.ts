@@ -18,8 +18,9 @@ export { BrokenBackupError };
 const FORMAT_BYTES_MAX = 64 * 1024;
 
 /**
- * Rejects with a {@link BrokenBackupError} or a {@link DataFolderError} if the backup could not be received completely.
- * Nothing remains at `to` in this case.
+ * Writes a member's backup stream into the new directory `to`. Rejects with a {@link BrokenBackupError} if the stream
+ * is incomplete or damaged, and with a {@link DataFolderError} if `to` cannot be written. After any failure, what was
+ * written is removed.
  */
 export async function receiveBackup(source: AsyncIterable<Uint8Array>, to: string): Promise<BackupReport> {
   const target = resolve(to);
@@ -30,8 +31,8 @@ export async function receiveBackup(source: AsyncIterable<Uint8Array>, to: strin
     const owner = await ownerOf(join(target, LOG_FOLDER), await createPrimitives());
     if (owner === undefined)
       throw new BrokenBackupError("the received backup does not identify its member: its identity can't be read");
-    // FORMAT is written last. A directory without it does not count as a backup, so an interrupted download is never
-    // taken for one.
+    // The file FORMAT is written last. A directory without it does not count as a backup, so an interrupted download is
+    // never taken for one.
     await written(join(target, FORMAT_FILE), (file) => file.writeFile(received.format));
     for (const folder of [join(target, LOG_FOLDER), target, resolve(target, "..")]) await syncFolder(folder);
     return { to: target, ...owner, files: received.files - 1, bytes: received.bytes };
@@ -56,8 +57,8 @@ interface Received {
 }
 
 /**
- * Receives all files. The FORMAT file is only returned: the caller writes it when the end of the stream has proved that
- * nothing is missing.
+ * Writes the stream's files into `target`, except for the file FORMAT, whose contents it returns. That file marks a
+ * backup as complete, so the caller writes it only after the stream's end has proved that nothing is missing.
  */
 async function receiveFiles(source: AsyncIterable<Uint8Array>, target: string): Promise<Received> {
   let format: Buffer | undefined;

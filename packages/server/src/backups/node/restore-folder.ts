@@ -48,8 +48,8 @@ export interface RestoreOptions {
   /** The data directory to create. */
   readonly data: string;
   /**
-   * The label of the new cluster, which must be the same for all its members. Undefined to restore one member of a
-   * running cluster.
+   * To restore a whole cluster: the label from which its new id is derived, which must be the same for all members.
+   * Undefined to restore one member of a running cluster.
    */
   readonly newCluster: string | undefined;
   /** Move the backup's files instead of copying them. Set this only if `from` is a temporary copy. */
@@ -75,7 +75,8 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
     if (format < FORMAT) await markMigrating(resolve(data), format);
     await copyLog(source, to, move);
   });
-  // The migration comes last, when the directory is complete. If it is interrupted, the node continues it at its start.
+  // The records of an earlier release are migrated to the current format last, when the directory is complete. If the
+  // migration is interrupted, the node continues it when it starts.
   if (format < FORMAT) await migrateFolder(data, log);
   return restored;
 }
@@ -94,7 +95,8 @@ async function restoreLmdb(
   if (denied !== undefined) throw denied;
   const file = join(source, "lmdb", LMDB_DATA_FILE);
   if (!existsSync(file)) throw new DataFolderError(`${source} has no data: ${file} is missing`);
-  // Locking needs a writable file. A source that is mounted read-only needs no lock, because no node can run on it.
+  // Locking needs a writable file, so a source that we cannot write is copied without the lock. That is meant for a
+  // read-only mount, on which no node can run.
   const isWritable = await access(join(source, FORMAT_FILE), constants.W_OK).then(
     () => true,
     () => false,

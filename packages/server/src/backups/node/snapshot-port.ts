@@ -7,7 +7,8 @@ export interface Resuming {
 }
 
 /**
- * A range of bytes of a file that the backup destination already has. A file's pieces are consecutive, from its start.
+ * A range of bytes of the member's file `name`, which the backup destination already has. It needs no offset, because a
+ * file's pieces are listed in order, and follow each other from the file's start.
  */
 export interface HeldPiece {
   readonly name: string;
@@ -19,7 +20,10 @@ export interface HeldPiece {
 export interface Held {
   /** The ids of the closed files, which never change again, that the destination has completely. */
   readonly have: readonly string[];
-  /** The pieces that the destination has of all other files, such as segments that were still growing. */
+  /**
+   * The byte ranges that the destination has of the files that are not in `have`, such as segments that were still
+   * growing.
+   */
   readonly pieces?: readonly HeldPiece[] | undefined;
 }
 
@@ -32,15 +36,17 @@ export interface Snapshot {
   readonly bytes: number;
   readonly stream: Readable;
   /**
-   * Ends the stream and deletes the snapshot. If the client has named the snapshot, it is kept for a while so that the
-   * download can be resumed, unless the client has confirmed its end by requesting the offset after its last byte.
+   * Ends the stream, and deletes the snapshot. If the client's request gave the snapshot a name, it is instead kept for
+   * a while, so that the download can be resumed under that name. A request for the offset after the last byte confirms
+   * the download, and the snapshot is then deleted at once.
    */
   discard(): Promise<void>;
 }
 
 export interface Snapshots {
   /**
-   * Takes a snapshot and streams it, without the bytes that are `held`. With `cut`, it streams the snapshot that this
+   * Takes a snapshot and streams it, without the bytes that the destination already has (`held`). `resuming` gives the
+   * snapshot a name, or continues the download of that name at an offset. With `cut`, it streams the snapshot that this
    * node took earlier for that cut. The result is `busy` while another snapshot is being sent, and `gone` if the
    * snapshot to resume, or that of the cut, was deleted.
    */

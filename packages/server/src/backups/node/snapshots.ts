@@ -25,18 +25,21 @@ import { HeldPieces } from "./held-pieces.js";
 import { LOG_FOLDER } from "../../storage/offline/log-folder.js";
 
 /**
- * The directory of the snapshot that is being sent. While it exists, its hard links keep old segments on the disk, so
- * compaction frees no space.
+ * The subdirectory of the data directory with the snapshot that is being sent, or is kept for a resumed download. Its
+ * hard links keep the snapshot's segments on the disk, so compacting those frees no space until it is deleted.
  */
 const SNAPSHOT_FOLDER = "backup.tmp";
 
 /**
- * How long a named snapshot is kept after its connection broke. It is short, because the client may have been killed.
+ * How long a snapshot is kept after its download ended without the client's confirmation, so that the client can resume
+ * it under the name that it gave. It is short, because the client may have been killed. A client that had not read for
+ * this long gets {@link KEPT_FOR_SLOW_MS} instead.
  */
 const KEPT_MS = 60_000;
 /**
- * How long a named snapshot is kept if the client had stopped reading before the connection closed. Such a client may
- * be busy uploading one file over a slow connection.
+ * How long a snapshot is kept for a resumed download, if the client had read nothing for {@link KEPT_MS} when its
+ * connection closed. Such a client is probably alive, and busy uploading one file to the backup destination over a slow
+ * connection.
  */
 const KEPT_FOR_SLOW_MS = 3_600_000;
 /**
@@ -87,24 +90,25 @@ export class FolderSnapshots implements Snapshots {
     const { name, offset = 0 } = resuming ?? {};
     if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
     if (offset > 0 || (cut !== undefined && !this.cuts.has(cut))) return { kind: "gone" };
-    // Only a download in progress blocks a new snapshot. One that is merely kept for resuming is replaced, so that a
-    // killed client delays no other.
+    // A new snapshot is refused only while another is being taken or downloaded. A snapshot that is merely kept for
+    // resuming is replaced, so that a killed client delays no other.
     if (this.#isTaking || this.#taken?.stream !== undefined) return { kind: "busy" };
     this.#isTaking = true;
     try {
       await this.#clear();
       const folder = join(this.data, SNAPSHOT_FOLDER);
       const truncations = this.truncations();
-      // Checking the member's identity in the snapshot rebuilds the index of all keys. That costs too much for an
-      // incremental backup, so only full backups do it.
+      // To check that the member's identity can be read from the snapshot, the index of all its keys must be rebuilt.
+      // That costs too much for an incremental backup, so only full backups do it.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
-      // The snapshot consists of hard links, because a copy of the open segments could take the disk's last free space.
+      // The snapshot consists of hard links, because a copy of the segments that are still being written could take the
+      // disk's last free space.
       if (cut === undefined) this.cuts.keep(OWN_CUT, this.snapshotOfLog());
       const lengths = await this.cuts.move(cut ?? OWN_CUT, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);
       let plan = await this.#plan(files, held, truncations);
-      // The log has truncated a file meanwhile, so the comparison of the pieces may be outdated. Send all open files
-      // whole.
+      // If the log has truncated a file meanwhile, bytes that matched the destination's pieces may have changed since.
+      // Then leave out only the closed files that the destination has, and send all others whole.
       if (this.truncations() !== truncations) plan = await this.#plan(files, held && { have: held.have }, truncations);
       this.#taken = { name, plan, checkpoints: [] };
       return this.#send(this.#taken, 0);
@@ -184,14 +188,16 @@ async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Pr
 
 /**
  * The size of the header of a segment's index file, which has the store's salt, the segment's number, and the length
- * and count of its records.
+ * and count of its records. A backup hashes this header, and the checksum at the file's end, to identify a finished
+ * segment without reading it.
  */
 const INDEX_HEAD_BYTES = 48;
 const INDEX_CHECK_BYTES = 8;
 
 /**
- * The id of a closed segment or of its index file. The index file's head and checksum depend on every record of the
- * segment, so the segment itself need not be read.
+ * Computes the id by which a later backup recognizes a closed segment of the log, or its index file. `index` is the
+ * path of that index file. The index file's head and checksum depend on every record of the segment, so the segment
+ * itself need not be read.
  */
 async function idOf(name: string, bytes: number, index: string): Promise<string> {
   const file = await open(index);

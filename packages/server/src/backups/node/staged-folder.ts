@@ -15,8 +15,9 @@ import { syncFolder } from "../../storage/data-folder/sync-folder.js";
 import { isFull, unwritable } from "../../storage/data-folder/unwritable.js";
 
 /**
- * The name of the hidden subdirectory. While a target has it and no FORMAT file, no node starts there, and the next
- * restore clears the target and begins again.
+ * The hidden subdirectory of a restore's target in which the data directory is built, before its files are moved up.
+ * While a target has this subdirectory and no FORMAT file, no node starts there, and the next restore clears the target
+ * and begins again.
  */
 const STAGE = ".restoring";
 
@@ -27,7 +28,9 @@ class StagedFolder {
   ) {}
 
   /**
-   * Prepares the target `data`. @throws DataFolderError unless it is new, empty, or has only what a killed restore left
+   * Creates the restore's target directory `data` if need be, and in it the hidden subdirectory in which the restore
+   * builds its files.
+   * @throws DataFolderError unless the target is new, empty, or has only what a killed restore left
    */
   static async begin(data: string): Promise<StagedFolder> {
     const target = resolve(data);
@@ -80,8 +83,8 @@ class StagedFolder {
 export type { StagedFolder };
 
 /**
- * Lets `make` fill a staged directory for each of `targets`, and then completes them all. If one fails, none is
- * created.
+ * Restores into each of the directories `targets`: `make` builds each one's data in a hidden subdirectory of it, and
+ * only when all are built are their files moved into place. If `make` fails for one, all are discarded.
  */
 export async function staged<T extends { readonly data: string }>(
   targets: readonly string[],

@@ -1,4 +1,7 @@
-/** Reads an input's bytes in pieces, and decompresses gzip. The first piece is large enough to recognize the format. */
+/**
+ * Reads the input of an import as a sequence of buffers (pieces), and decompresses gzip. The first piece is made large,
+ * so that the input's format can be recognized from it.
+ */
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { messageOf } from "../../terminal/exit.js";
@@ -9,12 +12,17 @@ export interface BytePiece {
   readonly isLast: boolean;
 }
 
-/** The size of the first piece. An error within these bytes is found before the import stores anything. */
+/**
+ * How many bytes, after decompression, an import collects from the start of its input before it parses any. The format
+ * is recognized from them, and they are parsed in one step, so an error in them that refuses the whole input is found
+ * before anything is stored. Fewer are collected if the input ends, or pauses after a JSON line.
+ */
 const HEAD_BYTES = 1024 * 1024;
 const PIECE_BYTES = 256 * 1024;
 /**
- * If the input pauses this long after a complete JSON line, the first piece ends early. So the lines of a program that
- * writes only now and then are imported without waiting for {@link HEAD_BYTES}.
+ * An import collects {@link HEAD_BYTES} of its input before it begins to parse. If no data arrives for this long after
+ * a complete JSON line, it begins with what it has. So a program that pipes in a line only now and then has its lines
+ * imported without that wait.
  */
 const PAUSE_MS = 1_000;
 
@@ -49,12 +57,16 @@ export async function* piecesOf(source: AsyncIterable<Buffer>, headBytes = HEAD_
     for await (const chunk of rest()) yield { bytes: chunk, isLast: false };
     yield { bytes: Buffer.alloc(0), isLast: true };
   } finally {
-    // The close is not awaited, because it would wait for a pending read of stdin.
+    // Closing the source is not awaited, because it would wait for a pending read of stdin.
     chunks.return?.().catch(() => {});
   }
 }
 
-/** Reads the input's first piece. If the input has paused, `next` is the read that is still pending. */
+/**
+ * Collects the start of the input into one buffer, until that has at least `headBytes`, the input ends, or the input
+ * pauses after a JSON line. After a pause, `next` is the read that is still pending, with which the caller must
+ * continue.
+ */
 async function headOf(
   chunks: AsyncIterator<Buffer>,
   headBytes: number,

@@ -35,7 +35,10 @@ export function fieldText(json: string, name: string): string | undefined {
   return undefined;
 }
 
-/** Removes white space and needless escapes from JSON text, so that a file's layout does not change what is stored. */
+/**
+ * Removes white space and needless escapes from JSON text, so that an import stores the same bytes however its file was
+ * formatted. White space within strings is kept.
+ */
 export function compact(json: string): string {
   let result = "";
   for (let at = 0; at < json.length;) {

@@ -15,14 +15,23 @@ import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 type Fields = Readonly<Record<string, unknown>>;
 
 export class JsonReader {
-  /** Whether the records are DynamoDB items. The first object decides that, and until then it is undefined. */
+  /**
+   * Whether the records are DynamoDB items, whose values have type tags, as in `{"S":"a"}`. The first object decides
+   * that, and until then it is undefined.
+   */
   #isDynamoDb: boolean | undefined;
   #fields: readonly string[] = [];
-  /** Whether any record so far had the fields that the import needs. If none has, the input as a whole is refused. */
+  /**
+   * Whether any record so far had the fields that the import needs, such as those that `--key` names. If the first
+   * chunk of the input that has JSON objects has no such record, the whole input is refused.
+   */
   #hasFitted = false;
   #keyFields: readonly string[] = [];
   #sortFields: readonly string[] = [];
-  /** The values of the DynamoDB items in the current piece of the input, by key, to detect two items with one key. */
+  /**
+   * The values of the DynamoDB items in the text of the current `push`, by key. Two different items with one key show
+   * that `--key` names only a part of the table's key.
+   */
   readonly #seen = new Map<string, string>();
 
   constructor(
@@ -94,8 +103,9 @@ export class JsonReader {
   }
 
   /**
-   * Refuses two different items with the same key. A table has each key once, so `--key` must lack the sort key, and
-   * importing would lose all of those items but one.
+   * Throws if a different DynamoDB item with the same key was seen in the current chunk of the input. A table has each
+   * primary key once, so the user must have left the table's sort key out of `--key`, and the items would overwrite
+   * each other.
    */
   #refuseTwin(key: string, value: string, line: number): void {
     if ((this.#seen.get(key) ?? value) !== value) {

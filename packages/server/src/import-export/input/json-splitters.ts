@@ -18,10 +18,14 @@ export interface JsonSplitter {
 
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const objectWith = (part: string): string => String.raw`\{(?:[^{}"]|${part})*\}`;
-/** The pattern of a JSON object with up to three levels of nesting, which is what DynamoDB's `ConsumedCapacity` has. */
+/**
+ * The pattern of a JSON object with up to three levels of nesting, which is enough for the field `ConsumedCapacity` in
+ * the response of a DynamoDB scan.
+ */
 const OBJECT = objectWith(`${STRING}|${objectWith(`${STRING}|${objectWith(STRING)}`)}`);
 /**
- * The fields that the response of a DynamoDB scan has in addition to `Items`. `jq -S` and some SDKs write these first.
+ * The pattern of one field that the response of a DynamoDB scan has in addition to `Items`. Recognizing such a response
+ * must allow for them, because `jq -S` and some SDKs write them before `Items`.
  */
 const BESIDE_ITEMS = String.raw`"(?:Count|ScannedCount)"\s*:\s*\d+|"(?:ConsumedCapacity|LastEvaluatedKey|NextToken|\$metadata)"\s*:\s*(?:null|${STRING}|${OBJECT})`;
 const ITEMS = String.raw`"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*(?:${BESIDE_ITEMS}))|\{\s*${STRING}\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")`;
@@ -33,14 +37,17 @@ const WRAPPER = new RegExp(
   String.raw`^\{\s*(?:(?:(?:${BESIDE_ITEMS})\s*,\s*)*${ITEMS}|"bucket"\s*:\s*"[^"]*"\s*,\s*"entries"\s*:\s*\[)`,
 );
 
-/** Chooses the splitter from the input's first piece, `head`. Undefined if the input is not JSON. */
+/**
+ * Chooses how to split the input into JSON records, by looking at `head`, the text at its start. `isLast` says that
+ * `head` is the whole input. Undefined if the input does not look like JSON.
+ */
 export function splitterFor(head: string, isLast: boolean, onNote: (note: string) => void): JsonSplitter | undefined {
   const text = head.trimStart();
   if (WRAPPER.test(text)) return new JsonDocuments(2, onNote);
   if (/^\[\s*(?:[{\]]|$)/.test(text)) return new JsonDocuments(1, onNote);
   const [first = "", ...others] = text.split(/\n\s*/, 10).map((line) => line.trimEnd());
   const hasLines = others.some((line) => /^\{\s*".*\}$/.test(line));
-  // The input counts as JSON lines if later lines are objects, even though its first line is not.
+  // An input whose first line is not an object still counts as JSON lines if one of the next lines is an object.
   if (!first.startsWith("{"))
     return hasLines
       ? new JsonLines()
@@ -91,7 +98,8 @@ class JsonLines implements JsonSplitter {
 
 /**
  * Splits a sequence of JSON documents with any layout. `recordDepth` says what the records are: with 0 the documents
- * themselves, with 1 the items of top-level arrays, and with 2 the items of the list in a {@link WRAPPER}.
+ * themselves, with 1 the items of top-level arrays, and with 2 the items of a list inside each document, such as
+ * `Items` in the response of a DynamoDB scan ({@link WRAPPER}).
  */
 class JsonDocuments implements JsonSplitter {
   readonly isByLine = false;
@@ -106,8 +114,9 @@ class JsonDocuments implements JsonSplitter {
   #recordColumn = 0;
   #record = "";
   /**
-   * The text of the current top-level document, without its records and white space. It shows which list has the
-   * records, and whether a scan has further pages.
+   * The text of the current top-level document, without its records and white space. From it the splitter learns
+   * whether a list that opens is the one with the records, such as `Items`, and whether a DynamoDB scan's response says
+   * that more pages follow.
    */
   #wrapper = "";
 

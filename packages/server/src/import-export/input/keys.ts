@@ -4,13 +4,17 @@ import type { ImportEntry } from "../entry.js";
 import { keyNamesProblem } from "@kvorum/core/checks";
 
 /**
- * The field names in the values of `--key`. `--key a,b` names two fields, unless the record has one field named `a,b`.
+ * Splits the values of an option such as `--key` or `--sort` into field names. `--key a,b` names two fields, unless
+ * `has` says that the record has one field named `a,b`.
  */
 export function keyFields(given: readonly string[], has: (name: string) => boolean): string[] {
   return given.flatMap((name) => (has(name) ? [name] : name.split(",").map((part) => part.trim())));
 }
 
-/** The start of a message about the options that name the key's fields: with `--sort` only if that was given. */
+/**
+ * The words that end a message about missing fields, as in "…, which --key names". They mention `--sort` only if that
+ * option was given.
+ */
 export function optionsNaming(sort: readonly string[]): string {
   return sort.length === 0 ? "--key names" : "--key and --sort name";
 }

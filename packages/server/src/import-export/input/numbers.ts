@@ -14,8 +14,9 @@ const PATTERNS = {
   ",": patternOf(",", "|[1-9]\\d{0,2}(?:[.\\s'\u2019]\\d{3})+"),
 };
 /**
- * Matches a number such as `1.234`. In the countries whose spreadsheets separate cells by semicolons, that dot
- * separates thousands.
+ * Matches a number such as `1.234`, whose dot may be a decimal point or a thousands separator. A file with semicolons
+ * between its cells usually comes from a country where it is the latter, so there such a number is refused unless
+ * `--decimal` is given.
  */
 const AMBIGUOUS = /^\D?[1-9]\d{0,2}\.\d{3}$/;
 

@@ -10,29 +10,35 @@ import { TableReader, type TypedColumns } from "./table-reader.js";
 import { textsOf } from "./texts.js";
 
 export interface InputOptions extends TypedColumns {
-  /** The fields that make up a record's key. Without any, records have the fields `key` and `value`. */
+  /**
+   * The fields that make up a record's key (`--key`); the whole record is then the value. Without any, records must
+   * have the form of an export, with the fields `key` and `value`.
+   */
   readonly key?: readonly string[] | undefined;
   /** The fields that make up a record's sort key. */
   readonly sort?: readonly string[] | undefined;
   readonly encoding?: string | undefined;
   /** Receives warnings about the input, each worded to continue a sentence that begins with the input's name. */
   readonly onNote?: (note: string) => void;
-  /** The size of the input's first piece. Tests lower it, as they do `recordCharsMax`. */
+  /**
+   * How many bytes are collected from the start of the input before any are parsed. Tests lower it, and
+   * `recordCharsMax`, to reach those limits with small inputs.
+   */
   readonly headBytes?: number;
   readonly recordCharsMax?: number;
 }
 
 /**
- * If the first piece has at least this many invalid records and no valid one, the input is refused as a whole. It has
- * the wrong format, and listing each record would not help.
+ * If the start of the input (normally its first MiB) has at least this many invalid records and no valid one, the input
+ * is refused as a whole. It probably has the wrong format, and listing each record would not help.
  */
 const BAD_RECORDS_MAX = 20;
 
 /**
- * Yields the input's items, one array for each piece. The `progress` of all items adds up to the number of bytes in
- * `source`.
- * @throws InputError in place of the piece that has the problem. Most inputs fit into the first piece, so nothing of
- * them is stored then.
+ * Parses the input of an import chunk by chunk, and yields the items of each chunk as one array. Their `progress`
+ * counts the bytes that were read from `source`.
+ * @throws InputError if the input cannot be read any further. No item of the chunk with the problem is yielded. The
+ * first chunk normally has 1 MiB, so nothing of a smaller input is stored then.
  */
 export async function* readInput(
   source: AsyncIterable<Buffer>,
@@ -76,8 +82,8 @@ export async function* readInput(
 }
 
 /**
- * Warns about numeric sort keys of different lengths. They sort as text, while their author probably expects 9 before
- * 10.
+ * Warns if sort keys that consist of digits have different lengths. Sort keys are ordered as text, so "10" comes before
+ * "9", which the user probably does not expect.
  */
 function noteNumbers(items: readonly SourceItem[], onNote: (note: string) => void): void {
   const numbers = items.flatMap(({ entry }) => /^\d+$/.exec(entry?.sort ?? "") ?? []);

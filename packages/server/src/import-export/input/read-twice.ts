@@ -13,8 +13,9 @@ import { readInput, type InputOptions } from "./read-input.js";
 import { textsOf } from "./texts.js";
 
 /**
- * Like {@link readInput}, but throws any InputError before it yields the first piece. `file` is the source's path if
- * that is a regular file. Any other source is copied to a temporary file, to be read a second time.
+ * Like {@link readInput}, but parses the whole input once before it yields anything, so that an InputError is thrown
+ * before anything is stored. `file` is the source's path if that is a regular file. Any other source is copied to a
+ * temporary file, to be read a second time.
  */
 export async function* readTwice(
   source: Readable,
@@ -43,8 +44,9 @@ export async function* readTwice(
 }
 
 /**
- * Like {@link readInput} for a regular file, but first checks that the whole file is valid in its text encoding, which
- * is cheap.
+ * Like {@link readInput}, for a `source` that reads the regular file `file`. It first checks that the whole file is
+ * valid in its text encoding, which is cheap, so that a bad character near the end does not leave a part of the file
+ * imported.
  */
 export async function* readChecked(
   source: Readable,

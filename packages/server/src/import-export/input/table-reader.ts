@@ -12,8 +12,8 @@ import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 import { numberOf, type DecimalMark } from "./numbers.js";
 
 /**
- * The delimiters to try. Those with a space come first: if the header has a space after each comma, the spaces before
- * cells are only layout.
+ * The delimiters with which the search for a table's header is tried. Those with a space come first, so they win a tie:
+ * if the header has a space after each comma, the spaces before cells are taken as layout, and are removed in all rows.
  */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
 /** How many rows are searched for the header, since titles and notes may stand above it. */
@@ -29,7 +29,8 @@ const TOTALS_NOTED_MAX = 5;
 export interface TypedColumns {
   readonly numeric?: readonly string[] | undefined;
   /**
-   * The decimal mark of numeric columns. Without it, the mark is a point, and thousands separators are not accepted.
+   * The decimal mark of numeric columns (`--decimal`). If it is undefined, the mark is a point, and thousands
+   * separators are not accepted.
    */
   readonly decimal?: DecimalMark | undefined;
   readonly boolean?: readonly string[] | undefined;
@@ -51,8 +52,9 @@ export class TableReader {
   readonly #keyColumns: readonly number[];
   readonly #keyCount: number;
   /**
-   * A label for each column. With `--key`, it is the column's name as JSON, `"name":`. Without, it is the field of an
-   * export's line that the column supplies, such as `value`.
+   * For each column, the name under which its cells are used. With `--key`, a row becomes a JSON object, and the label
+   * is the text that precedes the cell there, such as `"name":`. Without `--key`, a row stands for a line of an export,
+   * and the label is the field of that line, such as `key` or `value`.
    */
   readonly #labels: Row;
   readonly #types = new Map<number, "numeric" | "boolean">();
@@ -61,7 +63,10 @@ export class TableReader {
   #line = 1;
   #rest = "";
 
-  /** Finds the header in `head`, the input's first piece. @throws InputError if no row has the needed columns */
+  /**
+   * Finds the header in `head`, the text at the start of the input.
+   * @throws InputError if no row has the needed columns
+   */
   constructor(
     head: string,
     readonly key: readonly string[],
@@ -103,7 +108,7 @@ export class TableReader {
     const input = space === undefined ? this.#rest + text : withoutSpaces(this.#rest + text, delimiter);
     const { data, errors, meta } = this.#parse(input, delimiter, isLast);
     this.#rest = isLast ? "" : input.slice(meta.cursor);
-    // Ignore an error in the last, incomplete row: the next piece may complete it.
+    // Ignore an error in the last, incomplete row: the next chunk of the input may complete it.
     const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
     const items: SourceItem[] = [];
     for (const [at, row] of data.entries()) {
@@ -122,7 +127,10 @@ export class TableReader {
     return items;
   }
 
-  /** Warns about a row that looks like totals: its label is in the first column, or in one of the key's columns. */
+  /**
+   * Warns about a row that may be a spreadsheet's totals and not data, because it has a word such as "Total" in its
+   * first column or in a column of its key. Only the first few such rows get a warning.
+   */
   #noteTotals(row: Row, line: number): void {
     const isLabel = (cell: string, at: number): boolean =>
       (at === 0 || (this.key.length > 0 && this.#keyColumns.includes(at))) &&
@@ -158,7 +166,8 @@ export class TableReader {
       const cell = row[at] as string;
       if (names[at] === "") continue;
       if (!this.#types.has(at)) json += `,${this.#labels[at]}${JSON.stringify(cell)}`;
-      // An empty numeric or boolean cell gives no field. A later increment counts a missing field as 0.
+      // A blank cell of a numeric or boolean column is left out of the stored object. A client can still increment that
+      // field, since a missing field counts as 0.
       else if (!isBlank(cell)) json += `,${this.#labels[at]}${this.#valueIn(cell, at, line)}`;
     }
     return recordEntry(parts, this.#keyCount, `{${json.slice(1)}}`);
@@ -206,8 +215,8 @@ export class TableReader {
     );
     const widest = rows.toSorted((a, b) => b.names.length - a.names.length || a.at - b.at);
     const fitting = widest.filter(({ names }) => !this.#columnsIn(names).includes(-1));
-    // Prefer the first fitting row with several columns: a later row of data may have the column's name as a cell, and
-    // a title above the header may be that name alone.
+    // Of the rows that have the needed column names, the header is the first with more than one cell. A later row may
+    // be data that happens to contain such a name, and a row with one cell may be a title.
     const first = Math.min(...fitting.filter(({ names }) => names.length > 1).map(({ at }) => at));
     const header = fitting.find(({ at }) => at === first) ?? fitting[0];
     if (header !== undefined) return header;
@@ -219,7 +228,10 @@ export class TableReader {
     );
   }
 
-  /** The indexes in `names` of the columns that the import needs; -1 for one that is missing. */
+  /**
+   * The indexes in `names` of the columns that `given` names, or of the columns `key` and `value` if the import has no
+   * `--key`. A missing column has the index -1.
+   */
   #columnsIn(names: Row, given: Row = [...this.key, ...this.sort]): number[] {
     const placeOf = (wanted: string): number => placeIn(names, wanted);
     return (this.key.length === 0 ? ["key", "value"] : keyFields(given, (name) => placeOf(name) >= 0)).map(placeOf);
@@ -233,7 +245,7 @@ export class TableReader {
   }
 }
 
-/** The index of a column by its name, or -1. Case is ignored unless a column matches exactly. */
+/** The index of the column named `wanted`, or -1. An exact match is preferred to one that differs in case. */
 function placeIn(names: Row, wanted: string): number {
   return names.includes(wanted)
     ? names.indexOf(wanted)

@@ -27,7 +27,8 @@ export async function* textsOf(
 
 function decoded(decoder: TextDecoder, bytes: Buffer, isLast: boolean): string {
   try {
-    // Without `stream`, some releases of Node.js read Windows-1252 as Latin-1, and lose the euro sign.
+    // `stream` is set even for the last bytes, because without it some releases of Node.js read Windows-1252 as
+    // Latin-1, and lose the euro sign.
     return decoder.decode(bytes, { stream: true }) + (isLast ? decoder.decode() : "");
   } catch {
     throw new InputError(

@@ -26,8 +26,9 @@ interface Listed {
 }
 
 /**
- * Finds the files with an export's items. If there are manifests, it returns the files that they list, after verifying
- * their checksums. The export may lie in a subdirectory, as in a copy of its S3 bucket.
+ * Finds the data files of a DynamoDB export below `folder`. If the export has a manifest, it returns the files that
+ * this lists, after verifying their checksums, and otherwise all `.json` and `.json.gz` files. The export may lie in a
+ * subdirectory, as in a copy of its S3 bucket.
  * @throws InputError
  */
 export async function dataFilesIn(folder: string): Promise<string[]> {
@@ -83,8 +84,8 @@ function listedIn(line: string): Listed {
 }
 
 /**
- * Writes an export into `folder`. The manifests come last, so a directory that has them is complete. `countOf` is
- * called after `lines` has ended, and returns the number of items.
+ * Writes `lines` into `folder`, in the layout of a DynamoDB export. The manifests come last, so a directory that has
+ * them is complete. `countOf` is called after `lines` has ended, and returns the number of items.
  */
 export async function writeExport(folder: string, lines: AsyncIterable<string>, countOf: () => number): Promise<void> {
   const startTime = new Date().toISOString();

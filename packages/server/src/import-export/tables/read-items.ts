@@ -19,13 +19,16 @@ export interface InputItem {
 }
 
 /**
- * The longest item that is sent to the node. It is more than the JSON of any item within DynamoDB's 400 KB, and still
- * fits into a request.
+ * The most characters that an imported DynamoDB item's JSON may have; a longer one is refused without being sent to the
+ * node. The limit is more than the JSON of any item within DynamoDB's 400 KB, and still fits into a request.
  */
 const ITEM_CHARS_MAX = 4 * 1024 * 1024;
 const NO_ITEM = 'is not a DynamoDB item, such as {"Item":{"id":{"S":"a"}}}';
 
-/** Yields the input's items, one array for each piece. @throws InputError in place of the piece that has the problem */
+/**
+ * Parses DynamoDB items from the input chunk by chunk, and yields those of each chunk as one array.
+ * @throws InputError if the input cannot be read any further. No item of the chunk with the problem is yielded.
+ */
 export async function* readItems(
   source: AsyncIterable<Buffer>,
   onNote: (note: string) => void,

@@ -26,7 +26,10 @@ const BATCH_CHARS = 1024 * 1024;
 export class TableStore {
   retries = 0;
   readonly #path: string;
-  /** The cluster's id, read before the first request. It resolves to undefined if the token may not see the members. */
+  /**
+   * The cluster's id, read before the first request for items, to detect later that another cluster has taken over the
+   * URL. It resolves to undefined if the token may not see the members.
+   */
   #cluster: Promise<string | undefined> | undefined;
 
   constructor(
@@ -37,8 +40,8 @@ export class TableStore {
   }
 
   /**
-   * Whether the name belongs to a table, a bucket, or both. An import needs no permission to list buckets, so a bucket
-   * with a table's name counts only if the token can see it.
+   * Whether `name` is that of a DynamoDB table, of a bucket, or of both. Any name without a table counts as a bucket.
+   * The result is "both" only if the token may see the bucket, since an import needs no permission to list buckets.
    */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {
@@ -55,8 +58,8 @@ export class TableStore {
   }
 
   /**
-   * Applies a batch of a restore's writes, each the JSON text of an element of `TableWrites`. Returns those that the
-   * node has refused.
+   * Writes a batch of items from a backup into the table. Each of `writes` is the JSON text of one write, in the form
+   * that `TableWrites` defines. With `ifAbsent`, existing items are kept. Returns the writes that the node has refused.
    */
   restore(writes: readonly string[], ifAbsent: boolean): Promise<readonly Refused[]> {
     return this.#persist(() => this.#post("restore", `{"writes":[${writes.join()}],"ifAbsent":${ifAbsent}}`));
@@ -74,8 +77,8 @@ export class TableStore {
   }
 
   /**
-   * Checks that the cluster was not replaced during the command. A restored cluster has the table too, but lacks the
-   * items stored since its backup.
+   * Checks that the cluster was not replaced during the command. The requests would not notice: a cluster restored from
+   * a backup has the table too, but lacks the items that were stored since that backup.
    * @throws CliError
    */
   async refuseOtherCluster(): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Encrypts and decrypts files in the age format (https://age-encryption.org/v1), so that the tool `age` can read them
- * too. The ciphers are those of Node.js: the format's JavaScript library encrypts 25 MB a second, and this 20 times as
- * much.
+ * too. It is built on the ciphers of Node.js, because the format's own JavaScript library encrypts only 25 MB a second,
+ * and this code 20 times as much.
  */
 import {
   createCipheriv,
@@ -29,7 +29,10 @@ const FILE_KEY_BYTES = 16;
 const NONCE_BYTES = 16;
 const TAG_BYTES = 16;
 const CHUNK_BYTES = 64 * 1024;
-/** A file with a longer header is refused. For comparison, a header with a hundred recipients has 11 kB. */
+/**
+ * Decryption gives up if it has read more than this many bytes of a file without finding the end of the age header. For
+ * comparison, the header of a file encrypted for a hundred public keys has 11 kB.
+ */
 const HEADER_BYTES_MAX = 64 * 1024;
 
 /** Encrypts `contents` for the public keys `recipients`, of which there is at least one. */
@@ -74,7 +77,8 @@ export async function* decrypted(
   };
   for await (const { chunk, isLast } of chunked(body(), CHUNK_BYTES + TAG_BYTES)) {
     key ??= derived(fileKey, nonce, "payload");
-    // An empty last chunk is only allowed in an empty file: otherwise a file could have two encodings.
+    // A chunk that consists of its authentication tag alone is empty. The age format allows that only as the single
+    // chunk of an empty file, since a file could otherwise have two encodings.
     if (chunk.length < TAG_BYTES || (chunk.length === TAG_BYTES && counter > 0)) throw cutOff();
     yield unseal(key, chunkNonce(counter++, isLast), chunk) ?? fail(cutOff());
   }
@@ -172,7 +176,10 @@ function seal(key: Buffer, nonce: Buffer, plain: Uint8Array): Buffer {
   return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** Decrypts one chunk. Returns undefined if the key is wrong or the bytes were changed. */
+/**
+ * Decrypts and authenticates `sealed`, which ends with its tag. Returns undefined if the key is wrong or the bytes were
+ * changed.
+ */
 function unseal(key: Buffer, nonce: Buffer, sealed: Buffer): Buffer | undefined {
   const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
   decipher.setAuthTag(sealed.subarray(-TAG_BYTES));
