@@ -33,7 +33,7 @@ const READ_MARGIN = 2;
 
 export class PacedTransport extends TransportAround {
   readonly #window: WriteWindow;
-  readonly #bulk: Bulk = { hasBegun: false };
+  readonly #bulk: Bulk = { hasBegun: false, running: 0 };
   /** The number of reads that have succeeded. */
   #reads = 0;
   #readBytes = 0;

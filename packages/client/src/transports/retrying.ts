@@ -203,17 +203,17 @@ export class RetryingTransport extends TransportAround {
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
     const first: { -readonly [K in "timeoutMs" | "limitMs" | "isImpatient"]?: CallOptions[K] } = options;
-    if (options.bulk !== undefined) options.bulk.hasBegun = true;
+    if (options.bulk !== undefined) call.window.began(options.bulk);
     first.limitMs = limitMs(call, leftMs);
     first.timeoutMs = firstAttemptMs(options, attemptMs(call, Math.max(LEFT_MIN_MS, leftMs)));
     if (options.consistent === true) first.isImpatient = true;
     return run(options).then(
       (value) => {
-        call.window.leave();
+        call.window.leave(false, options.bulk);
         return value;
       },
       (error: unknown) =>
-        this.#runAgain(options, call, run, error).finally(() => call.window.leave(isTemporary(error))),
+        this.#runAgain(options, call, run, error).finally(() => call.window.leave(isTemporary(error), options.bulk)),
     );
   }
 

@@ -81,10 +81,11 @@ function modelCluster() {
     const startMs = performance.now();
     const patience = { timeoutMs: 5_000, bulk };
     if (!window.tryEnter() && (await window.enter(5_000, ends, false, patience).catch(() => true))) return Infinity;
+    if (bulk !== undefined) window.began(bulk);
     model.sent.push(number);
     model.freeAtMs = Math.max(model.freeAtMs, performance.now()) + 5;
     await new Promise((resolve) => setTimeout(resolve, model.freeAtMs + model.delayMs - performance.now()));
-    window.leave();
+    window.leave(false, bulk);
     return performance.now() - startMs;
   }
   async function arrive(perSecond: number, seconds: number): Promise<Promise<number>[]> {
@@ -122,13 +123,20 @@ test("a flood keeps enough requests in flight if each has to wait for a slow dis
   expect(await countWithin(1_000, await cluster.arrive(400, 4))).toBeGreaterThan(0.65 * 4 * 200);
 });
 
-test("a bulk call that has begun is not shed by a flood", async () => {
+test("a bulk call that has begun is not shed by a flood, and does not prolong it", async () => {
   const cluster = modelCluster();
-  void (await cluster.arrive(400, 4));
-  const bulk = { hasBegun: true };
-  const calls = Array.from({ length: 100 }, () => cluster.call(bulk));
+  void (await cluster.arrive(400, 5));
+  const bulk = { hasBegun: true, running: 0 };
+  const lane = async (): Promise<number> => {
+    let longestMs = 0;
+    for (let n = 0; n < 15; n++) longestMs = Math.max(longestMs, await cluster.call(bulk));
+    return longestMs;
+  };
+  const lanes = Array.from({ length: 100 }, lane);
   void (await cluster.arrive(400, 1));
-  expect(await countWithin(5_000, calls)).toBe(100);
+  void (await cluster.arrive(20, 2));
+  const calm = await cluster.arrive(20, 1);
+  expect(await countWithin(1_000, [...lanes, ...calm])).toBe(lanes.length + calm.length);
 });
 
 test("I2501: a burst is not shed, though its queue stands for seconds and other calls arrive", async () => {

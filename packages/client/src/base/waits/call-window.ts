@@ -26,6 +26,11 @@ const RESERVE = 1 / 8;
  */
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
+/**
+ * Only this many requests of one bulk call count toward the lower limit of a flood. A large bulk call would otherwise
+ * fill that limit alone, and all other calls would be shed until it ends.
+ */
+const BULK_COUNTED_MAX = 8;
 
 /**
  * One queued request. The queue is a linked list, because removing the first element of a long array or set takes time
@@ -50,6 +55,7 @@ export interface Patience {
  */
 export interface Bulk {
   hasBegun: boolean;
+  running: number;
 }
 
 interface Queued {
@@ -77,6 +83,8 @@ class Queue {
 
 export class CallWindow {
   #running = 0;
+  /** The running requests beyond `BULK_COUNTED_MAX` of their bulk calls. */
+  #uncounted = 0;
   readonly #nextSteps = new Queue();
   readonly #newCalls = new Queue();
   readonly #watch = new FloodWatch();
@@ -138,8 +146,15 @@ export class CallWindow {
     });
   }
 
+  /** Call this when a request of a bulk call has got its slot, and pass the same `bulk` to {@link leave}. */
+  began(bulk: Bulk): void {
+    bulk.hasBegun = true;
+    if (++bulk.running > BULK_COUNTED_MAX) this.#uncounted++;
+  }
+
   /** `hasFailed` says that the request has ended with a temporary error, such as a timeout. */
-  leave(hasFailed = false): void {
+  leave(hasFailed = false, bulk?: Bulk): void {
+    if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;
     this.#running--;
     if (!this.#flood.isActive && this.#newCalls.first === undefined) return this.#admitNextSteps();
     const nowMs = now();
@@ -154,9 +169,10 @@ export class CallWindow {
     const watch = this.#watch;
     for (let call = newCalls.first; call !== undefined; call = newCalls.first) {
       const { sinceMs, endMs, patience, lateMs } = call;
-      const timeoutMs = patience.bulk?.hasBegun === true ? Infinity : patience.timeoutMs;
-      if (watch.sheds(nowMs, nowMs - sinceMs, timeoutMs)) call.refuse();
-      else if (!this.#hasRoom(false)) return;
+      const isSpared = patience.bulk?.hasBegun === true;
+      if (!isSpared && watch.sheds(nowMs, nowMs - sinceMs, patience.timeoutMs)) call.refuse();
+      // A request that is not shed must not wait for the flood's limit either, or it would hold up all behind it.
+      else if (!this.#hasRoom(isSpared && watch.isFlooded(nowMs))) return;
       else if (nowMs > endMs - lateMs && newCalls.endMs > endMs + lateMs) call.refuse();
       else {
         watch.served();
@@ -171,7 +187,8 @@ export class CallWindow {
   }
 
   #hasRoom(isNextStep: boolean | undefined): boolean {
-    return this.#running < (isNextStep ? this.callsMax * (1 + RESERVE) : this.#flood.limit);
+    if (isNextStep) return this.#running < this.callsMax * (1 + RESERVE);
+    return this.#running < this.callsMax && this.#running - this.#uncounted < this.#flood.limit;
   }
 
   #overloaded(retryAfterMs: number): OverloadedError {
