@@ -22,9 +22,15 @@ import { readTls } from "./access/tls.js";
 
 /** Modules that only a few commands need. They are loaded at their first use, so that the other commands start fast. */
 export interface Services {
-  /** The program and first arguments with which `dev` starts each node: this command line's own `start`. */
+  /**
+   * The program and first arguments that run `kvorum start` in a child process, for each node of `kvorum dev` and of
+   * `kvorum start --processes`.
+   */
   readonly startCommand: readonly [string, ...string[]];
-  /** Waits until the nodes of `dev` serve as one cluster. Returns false if this takes longer than `patienceMs`. */
+  /**
+   * Waits until the nodes of the local cluster that `kvorum dev` has started serve as one cluster. Returns false if
+   * this takes longer than `patienceMs`.
+   */
   untilServing(urls: readonly string[], patienceMs: number, token?: string, env?: Io["env"]): Promise<boolean>;
   runNode(config: RunConfig, log: Log): Promise<RunningNode>;
   runBench(options: BenchOptions, output: BenchOutput): Promise<number>;
@@ -63,7 +69,7 @@ export class Cli {
     this.colours = coloursFor(io.stdout, io.env);
   }
 
-  /** Writes a line for people, to stderr. */
+  /** Writes a message for the user to stderr, so that stdout has only the command's data. */
   say(line: string): void {
     this.io.stderr.write(`${line}\n`);
   }
@@ -85,7 +91,8 @@ export class Cli {
 
   /** How many columns the output may use. */
   get width(): number {
-    // A pipe has no width of its own, so `COLUMNS` applies to it.
+    // If stdout reports no width, because it is a pipe or a file, for example, the environment variable `COLUMNS` may
+    // set one.
     const asked = Number(this.io.env["COLUMNS"]);
     return !this.io.stdout.columns && Number.isInteger(asked) && asked > 0 ? asked : widthOf(this.io.stdout);
   }
@@ -97,7 +104,7 @@ export class Cli {
     return { token, tls: path === "" ? undefined : readTls(path, token !== undefined) };
   }
 
-  /** What the user types before the name of a command: `kvorum`, or `npx kvorum`. */
+  /** What the user types before the name of a command, such as `kvorum` or `npx kvorum`. */
   get invocation(): string {
     return this.io.invocation ?? "kvorum";
   }
@@ -124,8 +131,9 @@ export class Cli {
   /** Creates the API of the node that the options name. The caller must close its `http` client. */
   apiOf(options: ClientOptions, connections: number): KvorumApi {
     const { timeout } = options;
-    // The idle timeout must also cover the node's default timeout, which applies to requests that carry none, such as
-    // the lookup of a table's name.
+    // `silenceMs` is the idle timeout: a request fails if no byte arrives for that long. Even with a short `--timeout`,
+    // it must exceed the node's default timeout, which applies to requests that carry none, such as the lookup of a
+    // table's name.
     const silenceMs = timeout === undefined ? SILENCE_MS : silenceAfter(Math.max(timeout, limits.requestTimeoutMs));
     const credentials = this.credentials(options);
     // With --url the user has chosen this very node, so there is no failover to another member.
@@ -145,8 +153,9 @@ export class Cli {
   }
 
   /**
-   * Lets `api` fail over to any of the cluster's current members from now on, even with --url. That is for long work
-   * that must survive the loss of its node. Returns false if the node has not listed the members.
+   * Asks the node for the cluster's current members, and lets `api` fail over to any of them from now on, even if the
+   * user has chosen the node with `--url`. That is for long work that must survive the loss of its node. Returns false
+   * if the node has responded with an error, as for a token that may not see the members.
    */
   async keepToCluster(api: KvorumApi): Promise<boolean> {
     // The token may lack the permission to see the members. Any other error of the node will show in the work's own
@@ -161,7 +170,11 @@ export class Cli {
     return true;
   }
 
-  /** The name that is stored with everything that the command writes: `KVORUM_WRITER`, or the user's name. */
+  /**
+   * The writer's name, which is stored with the versions that the command writes, so that a conflict shows who wrote
+   * what. It is `KVORUM_WRITER`, or else the name of the system's user. Undefined if there is no such name, or if it is
+   * invalid.
+   */
   #writer(): string | undefined {
     const given = this.io.env["KVORUM_WRITER"]?.trim();
     const name = given || this.io.user;
@@ -181,7 +194,8 @@ export class Cli {
   ): Promise<string | undefined> {
     const urls = known?.urls ?? [];
     const at = urls.indexOf(url);
-    // Try the members after `url` first. Those before it have failed earlier, and may each take seconds to fail again.
+    // Try the members after `url` first. Those before it in the list may have failed in an earlier failover, and may
+    // each take seconds to fail again.
     for (const other of [...urls.slice(at + 1), ...urls.slice(0, Math.max(0, at))]) {
       const http = new HttpClient(other, { connections: 1, silenceMs: OTHER_SILENCE_MS, member: true, ...credentials });
       try {
@@ -202,8 +216,8 @@ export class Cli {
   tokenFor(options: ClientOptions): string | undefined {
     const { env } = this.io;
     const given = options.token?.trim() ?? (env["KVORUM_TOKEN"]?.trim() || savedToken(env, urlOf(this.io, options)));
-    // The token from the local data directory is used only if no URL was given, so that it is never sent to another
-    // machine.
+    // The administrator's token from the local node's data directory (`KVORUM_DATA`) is used only if no URL was given,
+    // because such a URL may be that of another cluster.
     return given ?? (options.url === undefined && !env["KVORUM_URL"] ? tokenOfNode(env) : undefined);
   }
 }
@@ -252,7 +266,10 @@ export function addClientCommand(program: Command, name: string, description: st
     .option("--json", "print the result as one JSON document, in the format of the HTTP API");
 }
 
-/** The option `--sort`, which every command that names a key has. */
+/**
+ * The option `--sort`, for commands that name a key. In an ordered bucket a key holds many items, and the sort key
+ * selects one of them.
+ */
 export function sortOption(): Option {
   return new Option("--sort <sort>", "the item's sort key, in an ordered bucket (default: the empty string)");
 }

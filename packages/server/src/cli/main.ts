@@ -17,8 +17,8 @@ const services: Services = {
   untilServing: async (...asked) => (await import("./processes/dev-serving.js")).untilServing(...asked),
   runNode: async (config, log) => {
     const node = await (await import("../runtime/run-node.js")).runNode(config, log);
-    // V8 is tuned only after the start. Once its flags have changed, Node.js must compile each built-in module that it
-    // loads from then on.
+    // V8's flags are changed only after the node has started, to keep the start fast. Once they have changed, Node.js
+    // cannot use its precompiled built-in modules, and must compile each one that it loads from then on.
     (await import("../runtime/tune-v8.js")).tuneV8(node.memoryBytes);
     return node;
   },
@@ -33,7 +33,8 @@ const services: Services = {
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
   const title = titleWithoutSecrets([process.argv0, ...process.execArgv, ...argv.slice(1)]);
-  // Setting the title overwrites the arguments in the process's memory, so their raw bytes are read first.
+  // The title hides tokens from `ps`. Setting it overwrites the arguments in the process's memory, so their raw bytes
+  // are read first. They are needed later to detect arguments that are not UTF-8.
   const bytes = title === undefined ? undefined : argumentBytes();
   if (title !== undefined) process.title = title;
   const io = Object.assign(processIo(), { argumentBytes: title === undefined ? argumentBytes : () => bytes });
@@ -66,8 +67,8 @@ export async function run(args: readonly string[], io: Io, provided: Services = 
     return cli.exit;
   } catch (error) {
     const { exit, line, problem } = endOf(error, program, args);
-    // Keep the prefix, such as `kvorum get: `, away from `asTyped`. It names the failed command, and is not something
-    // to type.
+    // `asTyped` rewrites the commands in a message to what the user has to type, such as `npx kvorum get`. The prefix,
+    // such as `kvorum get: `, is kept out of that, because it only names the command that has failed.
     const [, prefix = "", text = ""] = /^(kvorum[ \w-]*: )?(.*)$/s.exec(line) ?? [];
     if (line !== "") cli.say(prefix + asTyped(printableLines(text), cli.invocation));
     if (problem !== undefined && wantsJson(args)) await write(io.stdout, `${JSON.stringify(problem)}\n`);
@@ -99,7 +100,7 @@ function endOf(error: unknown, program: Command, args: readonly string[]): End {
 
 /**
  * Chooses the exit code for an error that is not a `CliError`. It compares the errors' names, because `instanceof`
- * would fail: the bundled node has its own copies of their classes.
+ * would fail: the node's code is loaded from a separate bundle, which has its own copies of the error classes.
  */
 function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: string; readonly title: string } {
   const { name, cause } = error instanceof Error ? error : new Error();
@@ -113,14 +114,18 @@ function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: s
 }
 
 /**
- * Whether an address could not be bound or resolved, which at boot may only mean that the network is not up yet. That
- * must exit as a failure, which systemd restarts, and not as a wrong configuration, which it does not.
+ * Whether a host name could not be resolved, or an address to listen on is not one of this machine's. While the machine
+ * boots, that may only mean that the network is not up yet. That must exit as a failure, which systemd restarts, and
+ * not as a wrong configuration, which it does not.
  */
 function isLateAddress(cause: unknown): boolean {
   return cause instanceof Error && "code" in cause && /^(EADDRNOTAVAIL|ENOTFOUND|EAI_AGAIN)$/.test(String(cause.code));
 }
 
-/** Whether the error is a bug of ours, which no input should cause. Then the stack is printed too, for a bug report. */
+/**
+ * Whether the error looks like a bug in Kvorum: a failed assertion, or a JavaScript error such as a `TypeError` that
+ * lacks the `code` of Node.js's own errors. Then the stack is printed too, for a bug report.
+ */
 function isMistakeOfOurs(error: unknown): error is Error {
   if (!(error instanceof Error)) return false;
   return ["TypeError", "RangeError", "ReferenceError", "InvariantError"].includes(error.name) && !("code" in error);

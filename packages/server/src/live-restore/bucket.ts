@@ -1,4 +1,7 @@
-/** A bucket as the source or target of a live restore. Its keys are written by the same code that `import` uses. */
+/**
+ * A bucket as the source or target of a restore into a running cluster. Its keys are written by the same code that
+ * `import` uses.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { defaultBucketSettings } from "@kvorum/core";
 import type { ExportedVersion } from "../values/exported-versions.js";
@@ -12,7 +15,10 @@ import { failedError } from "../terminal/exit.js";
 import { persistently } from "./collection.js";
 import type { Collection, Described, Settings, Stored, WriteOptions } from "./collection.js";
 
-/** The defaults of the two settings that can be changed only while a bucket is empty, and never changed back. */
+/**
+ * The defaults of the two bucket settings that can be changed only while a bucket is empty, and never changed back. If
+ * a restore needs any other change of them, it must delete the bucket and create it again.
+ */
 const PLAIN: Settings = { consistency: "available", ordered: false };
 
 export class Bucket implements Collection {
@@ -25,8 +31,8 @@ export class Bucket implements Collection {
   ) {}
 
   /**
-   * Reads the bucket's settings, except for `n`, which belongs to the cluster. It names no other setting, so a new one
-   * is restored without a change here.
+   * Reads the bucket's settings, except for `n`, the number of replicas, which belongs to the cluster. All other fields
+   * are passed on whatever their names, so a setting that a later release adds is restored without a change here.
    */
   async describe(): Promise<Described> {
     const { n: _, ...config } = await persistently(() => this.api.bucket(this.name));
@@ -46,7 +52,10 @@ export class Bucket implements Collection {
     return persistently(() => this.api.deleteBucket(this.name));
   }
 
-  /** Sends only the settings that differ, so that a restore of keys alone needs no permission to configure. */
+  /**
+   * Gives the bucket the `wanted` settings. It sends no request if they are the same already, so that a restore of keys
+   * alone does not need the `configure` permission.
+   */
   async prepare(wanted: Settings): Promise<Described> {
     const { settings: now } = await this.describe();
     const names = Object.keys({ ...now, ...wanted }).filter((name) => !isDeepStrictEqual(now[name], wanted[name]));
@@ -63,8 +72,8 @@ export class Bucket implements Collection {
     let latest: ImportSummary | undefined;
     const source = async function* (): AsyncGenerator<readonly SourceItem[]> {
       for await (const page of pages) {
-        // Stop at the first failed write. It was retried already, and the remaining writes would probably fail for the
-        // same reason.
+        // Send no further page once a write has failed. That write was retried already, and the remaining writes would
+        // probably fail for the same reason.
         if (latest?.failed[0] !== undefined) return;
         yield page.map((stored) => ({ entry: entryOf(stored, to), progress: 1 }));
       }
@@ -99,7 +108,8 @@ function bulkBucketOf({ bucket: name, isConsistent, settings }: Described): Bulk
 }
 
 function entryOf({ key, sort, versions }: Stored, { settings }: Described): ImportEntry {
-  // A value that never expires gets an explicit `null`, or it would get the bucket's TTL.
+  // In a bucket with a default TTL, a value that never expires needs an explicit `expires: null`. Otherwise it would
+  // get that TTL.
   const never = settings["ttl"] === null ? undefined : null;
   const [first, ...later] = versions.map(({ value: text, encoding, contentType, expires = never, history }) => {
     const value = Buffer.from(text, encoding);

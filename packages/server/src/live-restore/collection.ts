@@ -1,6 +1,6 @@
 /**
- * The interface that a live restore needs of a bucket or a table (a *collection*), both in the backup's cluster and in
- * the live one.
+ * The interface that a restore into a running cluster needs of a bucket or a DynamoDB table (a *collection*). The same
+ * interface serves for the live cluster, and for the temporary cluster that is started from the backup.
  */
 import type { ItemKey } from "@kvorum/client";
 import type { KeyPage } from "@kvorum/core";
@@ -14,7 +14,10 @@ import type { ListedItem } from "../rest-client/envelope.js";
 export type Settings = Readonly<Record<string, unknown>>;
 
 export interface Described {
-  /** The name of the bucket that stores the collection's keys. For a table, that is an internal bucket. */
+  /**
+   * The name of the bucket that stores the keys: the bucket's own name, or for a DynamoDB table that of the internal
+   * bucket with its items.
+   */
   readonly bucket: string;
   readonly isConsistent: boolean;
   /** A bucket's settings, or a table's definition. */
@@ -28,8 +31,9 @@ export interface Stored extends ItemKey {
 
 export interface WriteOptions {
   /**
-   * What to do with a value that the target already has: replace it or keep it. `unexpected` says that the target is
-   * new and no client knows its name, so keys need not be read before they are written.
+   * What a restore does with a value that the live bucket or table (the target) already has: replace it or keep it.
+   * `unexpected` says that the target is new and no client knows its name, so keys need not be read before they are
+   * written.
    */
   readonly existing: "replace" | "keep" | "unexpected";
   readonly onWritten: (count: number) => void;
@@ -41,20 +45,30 @@ export interface Collection {
   readonly noun: "bucket" | "table";
   readonly unit: "key" | "item";
   /**
-   * Reads the collection's settings. Undefined for a table that does not exist; a bucket that was never used has the
-   * default settings.
+   * Reads the settings of the bucket, or the definition of the table. Undefined for a table that does not exist; a
+   * bucket that was never used has the default settings.
    */
   describe(): Promise<Described | undefined>;
-  /** The names of the `wanted` settings that the collection can get only by being deleted and created again. */
+  /**
+   * The names of the `wanted` settings that this bucket or table, whose current settings are `now`, can get only by
+   * being deleted and created again. Some settings of a bucket can still be changed while it is empty, which is why
+   * `hasKeys` matters.
+   */
   fixedAgainst(wanted: Settings, now: Settings, hasKeys: boolean): readonly string[];
   hasExpired(version: ExportedVersion, settings: Settings, nowMs: number): boolean;
   drop(): Promise<void>;
-  /** Creates the collection if necessary, and gives it the settings under which its keys are restored. */
+  /**
+   * Creates the bucket or table if necessary, and gives it the `wanted` settings before its keys are restored. Settings
+   * that must wait until the keys are written are left to `finish`.
+   */
   prepare(wanted: Settings): Promise<Described>;
   /** Writes the keys, and returns those that were refused. It may stop after the first refusal. */
   write(keys: AsyncIterable<readonly Stored[]>, to: Described, options: WriteOptions): Promise<readonly Rejected[]>;
   delete(keys: AsyncIterable<readonly Stored[]>, from: Described): Promise<void>;
-  /** Applies the settings that must wait until all keys are written, such as a table's stream. */
+  /**
+   * Applies the settings that must wait until all keys are written, such as a table's change stream, which would
+   * otherwise report all restored items as new.
+   */
   finish(wanted: Settings, say: (line: string) => void): Promise<void>;
 }
 
@@ -81,8 +95,8 @@ export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all
   for (let next: ReturnType<typeof ask> | undefined = ask(); next !== undefined;) {
     const { entries, cursor }: Awaited<ReturnType<typeof ask>> = await next;
     next = cursor === null ? undefined : ask(cursor);
-    // Skip the items that clients see as deleted. In an eventually consistent table, an item whose newest version is a
-    // delete still has values, but `merged` is null.
+    // Skip the keys that clients see as deleted. In an eventually consistent DynamoDB table, an item whose newest
+    // version is a delete may still list concurrent values as siblings, but its `merged` is null.
     const live = entries.filter(({ merged, siblings }) => merged !== null && siblings.length > 0);
     const histories = new Map<ListedItem, readonly ExportedVersion[] | undefined>();
     const withSiblings = live.filter(({ siblings }) => siblings.length > 1);

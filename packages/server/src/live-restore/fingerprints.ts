@@ -8,14 +8,16 @@ import type { ItemKey } from "@kvorum/client";
 import type { ExportedVersion } from "../values/exported-versions.js";
 
 /**
- * The result of comparing a key of the backup with the target: the target lacks it, has other values, or has the same.
+ * The result of comparing a key of the backup with the live bucket or table that is restored (the target): the target
+ * lacks it, has other values, or has the same.
  */
 export const standings = { missing: 1, different: 2, equal: 3 } as const;
 export type Standing = (typeof standings)[keyof typeof standings];
 
 /**
- * The layout of a slot, in 32-bit words: three for the key's hash, two for the values' hash, and one for the
- * {@link standings}, which is 0 in a free slot.
+ * The layout of a slot in the hash table that has a fingerprint of each key in a backup, in 32-bit words: three for the
+ * key's hash, two for the hash of its values, and one for the result of its comparison with the live data
+ * ({@link standings}), which is 0 in a free slot.
  */
 const KEY_WORDS = 3;
 const VALUES = 3;
@@ -27,7 +29,7 @@ export class Fingerprints {
   size = 0;
   #slots = new Uint32Array(1_024 * WORDS);
 
-  /** Adds a key of the backup. It counts as missing in the target until `compare` finds it there. */
+  /** Adds a key of the backup. It counts as missing in the live bucket or table until `compare` finds it there. */
   add(key: ItemKey, versions: readonly ExportedVersion[]): void {
     if ((this.size + 1) * WORDS > LOAD_MAX * this.#slots.length) this.#grow();
     const hash = keyHash(key);
@@ -37,8 +39,8 @@ export class Fingerprints {
   }
 
   /**
-   * Compares the target's versions of a key with the backup's, and records the result. Undefined if the backup lacks
-   * the key.
+   * Compares a key's versions in the live bucket or table with those in the backup, and records the result. Undefined
+   * if the backup lacks the key.
    */
   compare(key: ItemKey, versions: readonly ExportedVersion[]): Standing | undefined {
     const slots = this.#slots;
@@ -52,7 +54,7 @@ export class Fingerprints {
     return (this.#slots[this.#find(keyHash(key)) + STANDING] as Standing | 0) || undefined;
   }
 
-  /** Marks all keys as missing again, before a new comparison with the target. */
+  /** Marks all keys of the backup as missing in the live bucket or table again, before a new comparison with it. */
   reset(): void {
     const slots = this.#slots;
     for (let at = STANDING; at < slots.length; at += WORDS) if (slots[at] !== 0) slots[at] = standings.missing;
@@ -82,7 +84,8 @@ function keyHash({ key, sort = "" }: ItemKey): number[] {
 }
 
 /**
- * Hashes a key's values. Timestamps, writers and change records are left out, because a restored value gets new ones.
+ * Hashes a key's values with their content types and expiries, to compare the backup's with the live ones. Timestamps,
+ * writers and change records are left out, because a restored value gets new ones.
  */
 function valuesHash(versions: readonly ExportedVersion[]): number[] {
   const parts = versions.map(({ value, encoding, contentType, expires }) => [value, encoding, contentType, expires]);

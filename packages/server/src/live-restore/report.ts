@@ -13,7 +13,7 @@ export function titleOf({ noun, name }: Pick<Collection, "noun" | "name">): stri
 
 /**
  * Formats a backup's time with its age, such as `2027-01-02T14:00:00.000Z (10 minutes ago)`, so that the operator sees
- * whether the backup is from before the accident.
+ * whether the backup is from before the mistake that the restore is to undo.
  */
 export function timeText(atMs: number, nowMs = Date.now()): string {
   const seconds = Math.max(0, Math.round((nowMs - atMs) / 1_000));
@@ -51,8 +51,8 @@ export function planLines(target: Collection, plan: Plan, replaces: boolean): st
 }
 
 /**
- * Splits a change of the merge rules or indexes into one change for each rule or index. A long value is shortened for
- * display, which could otherwise hide the difference.
+ * Splits a change of the merge rules or indexes into one change for each rule or index. Long settings are truncated for
+ * display, so showing all rules or indexes as one value could hide the one that differs.
  */
 function changedParts(change: SettingChange): readonly SettingChange[] {
   const { name } = change;

@@ -14,18 +14,21 @@ import type { Collection, Described, Stored, WriteOptions } from "./collection.j
 import { Fingerprints, standings } from "./fingerprints.js";
 
 export interface Counts {
-  /** The number of keys that only the backup has. */
+  /** The number of keys that the backup has, and that the live bucket or table lacks. */
   added: number;
-  /** The number of keys whose values in the target differ from those in the backup. */
+  /** The number of keys whose live values differ from those in the backup. Only `--replace` overwrites them. */
   overwritten: number;
-  /** The number of keys that only the target has. */
+  /**
+   * The number of live keys that the backup lacks, or of all live keys if the bucket or table must be recreated. Only
+   * `--replace` deletes them.
+   */
   deleted: number;
   unchanged: number;
 }
 
 export interface SettingChange {
   readonly name: string;
-  /** The setting's current value in the target. Null if it is not set. */
+  /** The setting's current value in the live bucket or table. Null if it is not set. */
   readonly now: unknown;
   readonly backup: unknown;
 }
@@ -39,10 +42,11 @@ export interface Plan extends Counts {
   readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
   /**
-   * The names of the settings that differ, and that can be changed only by deleting the target and creating it again.
+   * The names of the settings that differ from the backup's, and that can be changed only by deleting the live bucket
+   * or table and creating it again.
    */
   readonly fixed: readonly string[];
-  /** The target's settings when the plan was made. Undefined for a table that does not exist. */
+  /** The settings of the live bucket or table when the plan was made. Undefined for a table that does not exist. */
   readonly target: Described | undefined;
 }
 
@@ -59,15 +63,15 @@ export class Sync {
     readonly original: Described,
     readonly target: Collection,
     /**
-     * Whether the restore overwrites and deletes the target's keys (`--replace`). Otherwise it only adds the missing
-     * ones.
+     * Whether the restore overwrites and deletes keys of the live bucket or table (`--replace`). Otherwise it only adds
+     * the missing ones.
      */
     readonly replaces: boolean,
   ) {}
 
   /**
-   * Works out what the restore would change, without changing anything. It reads all of the source, so an unreadable
-   * backup fails here.
+   * Works out what the restore would change, without changing anything. It reads the whole bucket or table from the
+   * backup, so an unreadable backup fails here, before any live data is touched.
    */
   async plan(): Promise<Plan> {
     const expired = await this.#readSource();
@@ -106,8 +110,9 @@ export class Sync {
     const to = await target.prepare(this.original.settings);
     const { added, overwritten, deleted, unchanged } = plan;
     let counts: Counts = { added, overwritten, deleted, unchanged };
-    // Compare again if the plan may be outdated, if keys must be deleted, which the plan only counts, or if the
-    // settings have changed, which can reveal siblings that were hidden.
+    // Compare the live keys with the backup again in three cases: if clients may have written while the user was asked
+    // for confirmation, if the bucket's settings have just been changed, which can reveal siblings that were hidden, or
+    // if keys must be deleted, because the plan has only their number and not their names.
     if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
       counts = this.#noCounts();
       const what = `${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`;
@@ -133,7 +138,10 @@ export class Sync {
     return { ...counts, failed };
   }
 
-  /** The first key that {@link apply} would write or delete, of those that `matches` accepts. */
+  /**
+   * The first key that {@link apply} would write or delete, of those that `matches` accepts. It changes no data, so the
+   * caller can refuse a restore that would touch protected keys before it begins.
+   */
   async firstChange({ target, deleted }: Plan, matches: (key: string) => boolean): Promise<Stored | undefined> {
     const deletes = this.replaces && deleted > 0 && target ? [this.#surplus(target, this.#noCounts(), () => {})] : [];
     for (const pages of [this.#due([]), ...deletes]) {
@@ -161,7 +169,10 @@ export class Sync {
     return expired;
   }
 
-  /** Compares each key of the target, counts it, and yields those that the backup lacks. */
+  /**
+   * Compares each key of the live bucket or table with the backup, adds the result to `counts`, and yields the keys
+   * that the backup lacks.
+   */
   async *#surplus(of: Described, counts: Counts, advance: (by: number) => void): AsyncGenerator<readonly Stored[]> {
     this.#fingerprints.reset();
     for await (const page of pagesOf(this.target.api, of, "quorum")) {
@@ -177,8 +188,9 @@ export class Sync {
   }
 
   /**
-   * Yields the backup's keys that must be written. It collects in `lapsed` the keys that have expired since the plan
-   * and have another value in the target, which the caller then deletes.
+   * Yields the backup's keys that must be written. These are the keys that the live bucket or table lacks, and with
+   * `--replace` also those that differ there. If the backup's value of a differing key has expired since the plan was
+   * made, the key is added to `lapsed` instead, so that the caller can delete it.
    */
   async *#due(lapsed: Stored[]): AsyncGenerator<readonly Stored[]> {
     for await (const page of this.#sourcePages()) {
@@ -193,8 +205,8 @@ export class Sync {
   }
 
   /**
-   * Reads the backup from all replicas, because a write with `w=1` may be on only one. That also makes every pass find
-   * the same values.
+   * Lists the backup's keys through the temporary cluster that was started from it. It reads from all replicas, because
+   * a write with `w=1` may be on only one. That also makes every pass find the same values.
    */
   #sourcePages(): AsyncGenerator<readonly Stored[]> {
     return pagesOf(this.source.api, this.original, "all");
@@ -222,7 +234,7 @@ export class Sync {
   }
 }
 
-/** How many keys the target had at the time of the plan. */
+/** How many keys the live bucket or table had at the time of the plan. */
 export function sizeOf({ overwritten, deleted, unchanged }: Counts): number {
   return overwritten + deleted + unchanged;
 }

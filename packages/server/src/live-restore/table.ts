@@ -27,7 +27,10 @@ interface Standing {
 }
 
 const BATCHES_AT_ONCE = 3;
-/** How long the command waits for indexes to be built. After that, the members continue building without it. */
+/**
+ * How long the restore of a table waits for its secondary indexes to be built. After that the command ends, and the
+ * members continue the build in the background.
+ */
 const BUILDING_MS = 60_000;
 const LOOK_MS = 200;
 
@@ -55,8 +58,9 @@ export class Table implements Collection {
   }
 
   /**
-   * Whether the table's TTL has expired an item. An item with siblings, which has a `history`, never counts as expired
-   * here: its expiry depends on their merge, so the live cluster's TTL job decides.
+   * Whether an item in the backup has expired by the table's TTL attribute. A version with a change record (`history`)
+   * is one of several siblings, and never counts as expired here: the item's expiry depends on their merge, so the live
+   * cluster's TTL job decides.
    */
   hasExpired({ value, history }: ExportedVersion, settings: Settings, nowMs: number): boolean {
     const { ttlAttribute } = settings as TableDefinition;
@@ -68,8 +72,9 @@ export class Table implements Collection {
   }
 
   /**
-   * Applies the table's definition, except for its stream, which `finish` sets. So readers of an existing stream see
-   * the restored changes, and a stream that the restore turns on does not report all old items as new.
+   * Applies the table's definition, except for its change stream (DynamoDB Streams), which `finish` sets. So readers of
+   * an existing stream see the restored changes, and a stream that the restore turns on does not report all old items
+   * as new.
    */
   async prepare(wanted: Settings): Promise<Described> {
     const now = await this.#standing();
@@ -123,8 +128,8 @@ export class Table implements Collection {
   }
 
   /**
-   * Sets the table's definition, unless it is already as wanted, so that a restore of items alone needs no permission
-   * to configure.
+   * Sets the table's definition, unless it is already as wanted, so that a restore of items alone needs no `configure`
+   * permission.
    */
   async #define(now: Standing | undefined, wanted: TableDefinition): Promise<Standing> {
     // The round trip through JSON drops undefined fields, which the node's response lacks too.

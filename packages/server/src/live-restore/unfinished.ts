@@ -14,15 +14,18 @@ const note = z.object({
   backup: z.string(),
   cluster: z.string(),
   /**
-   * Whether the interrupted restore had `--replace`. Only one without it, which began with an empty target, may be
-   * continued without `--replace`.
+   * Whether the interrupted restore had `--replace`. If it had not, the bucket or table was empty when it began. Only
+   * such a restore may be continued without `--replace`, although there are keys by now.
    */
   replaces: z.boolean(),
 });
 
 export type Unfinished = z.infer<typeof note>;
 
-/** The marker expires, so that an abandoned restore does not influence one that is begun days later. */
+/**
+ * The time to live of the marker by which a repeated command recognizes and continues an interrupted restore. The
+ * marker expires, so that an abandoned restore does not influence one that is begun days later.
+ */
 const TTL = "24h";
 
 export async function readUnfinished(target: Collection): Promise<Unfinished | undefined> {
@@ -31,7 +34,10 @@ export async function readUnfinished(target: Collection): Promise<Unfinished | u
   return text === undefined ? undefined : note.safeParse(JSON.parse(text)).data;
 }
 
-/** Stores the marker. Returns false if the token lacks the permission. */
+/**
+ * Stores a marker in the live cluster that this restore has begun, so that a repeated command can continue it with the
+ * same backup. Returns false if the token lacks the permission.
+ */
 export async function noteUnfinished(target: Collection, unfinished: Unfinished): Promise<boolean> {
   const options = { context: "current", contentType: "application/json", ttl: TTL };
   const body = Buffer.from(JSON.stringify(unfinished));
@@ -47,8 +53,8 @@ function keyOf({ noun, name }: Collection): string {
 }
 
 /**
- * Runs `work`, and returns undefined if it is forbidden. Only an administrator may use the system bucket, so other
- * tokens restore without the marker.
+ * Runs `work`, and returns undefined if it is forbidden. The marker of an unfinished restore is in the system bucket,
+ * which only an administrator may use. With other tokens, the restore runs without that marker.
  */
 async function ifAllowed<T>(work: () => Promise<T>): Promise<T | undefined> {
   try {

@@ -54,17 +54,26 @@ export interface TransactionResult {
 export class KvorumApi {
   constructor(
     readonly http: HttpClient,
-    /** The writer's name, which the server stores with every version that this object writes. */
+    /**
+     * The writer's name, which the server stores with the versions that are written through this object, so that a
+     * conflict shows who wrote what.
+     */
     readonly writer?: string,
   ) {}
 
-  /** The plain GET: 200 with the value, or 300 with the envelope of all siblings. Any other status throws. */
+  /**
+   * Reads a key. The response is 200 with the value as its body, or 300 with a JSON document (the envelope) that lists
+   * all siblings. Any other status throws.
+   */
   async get(bucket: string, key: Key, options: ReadOptions = {}): Promise<HttpReply> {
     const path = keyPath(bucket, key, "", readQuery(options));
     return expect(await this.#timed({ method: "GET", path }, options), 200, 300);
   }
 
-  /** Reads a key as an envelope, which lists all its siblings. The list is empty if the key has no value. */
+  /**
+   * Reads a key as an envelope: a JSON document that lists all its siblings, with their metadata. The list is empty if
+   * the key has no value.
+   */
   async envelope(
     bucket: string,
     key: Key,
@@ -102,7 +111,10 @@ export class KvorumApi {
     return storedOf(expect(await this.#timed({ method: "PUT", path, headers, body, offer }, options), 204));
   }
 
-  /** Stores several versions of a key as siblings, in one request. `body` is the JSON of a `SiblingsOrder`. */
+  /**
+   * Stores several versions of a key as siblings, in one request. `body` is the JSON that lists them (a
+   * `SiblingsOrder`).
+   */
   async putSiblings(
     bucket: string,
     key: Key,
@@ -308,8 +320,9 @@ export class KvorumApi {
   }
 
   /**
-   * Downloads a snapshot of the node's data directory as a backup stream. The node leaves out the bytes that are
-   * `held`. With `cut`, it sends the snapshot that it took together with the other members.
+   * Downloads a snapshot of the node's data directory as a backup stream. `held` says what the backup destination has
+   * from earlier backups, which the node then leaves out. `cut` identifies a snapshot that the node has taken at the
+   * same moment as the other members, and is sent only together with `held`.
    */
   async backup(held?: Held, cut?: number): Promise<Readable> {
     const body = held && Buffer.from(JSON.stringify({ ...held, cut }));
@@ -334,7 +347,10 @@ export class KvorumApi {
     return jsonOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
   }
 
-  /** Sends a JSON document, with the writer's name in a header, and returns the parsed response. */
+  /**
+   * Sends a JSON document, with the writer's name in a header, and returns the parsed response, which must have
+   * `status`. `patienceMs` raises the time for which the node may stay silent, for a request that takes long.
+   */
   async submit<T>(
     method: "POST" | "PUT" | "PATCH",
     path: string,
@@ -351,7 +367,10 @@ export class KvorumApi {
     return itemsOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
   }
 
-  /** Sends a request that may have a timeout. The command enforces it too, because a node that hangs cannot. */
+  /**
+   * Sends a request that may have a timeout. The node enforces that timeout, but a node that hangs cannot. So the
+   * request also fails here if no byte arrives for the timeout plus a margin.
+   */
   #timed(request: HttpRequest, { timeoutMs }: { readonly timeoutMs?: number | undefined }): Promise<HttpReply> {
     return this.http.send(timeoutMs === undefined ? request : { ...request, silenceMs: silenceAfter(timeoutMs) });
   }

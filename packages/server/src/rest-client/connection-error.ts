@@ -4,7 +4,10 @@
 import { datesAdvice } from "@kvorum/client/internal/tls";
 import { CliError, exitCodes, messageOf } from "../terminal/exit.js";
 
-/** No response arrived. `effect` says whether a write may have happened: it is `none` if the request was never sent. */
+/**
+ * No complete response arrived. `effect` says whether the request may have changed anything: it is `none` for a read,
+ * and for a request that is known not to have been sent.
+ */
 export class ConnectionError extends CliError {
   constructor(
     url: string,
@@ -26,7 +29,10 @@ export class ConnectionError extends CliError {
   readonly isUnconnected: boolean;
 }
 
-/** The server had already closed this kept-alive connection when the request was sent. */
+/**
+ * A reused keep-alive connection was reset. Usually the server had closed it just before the request was sent, so a
+ * read can simply be repeated.
+ */
 export class StaleConnection extends ConnectionError {}
 export const neverConnected = new Set([
   "ECONNREFUSED",
@@ -53,7 +59,8 @@ function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
   if (code === "ECONNREFUSED" && isHere) {
     return "; is a node running there? Use --url for another address, or start a local cluster with kvorum dev";
   }
-  // These errors are what an HTTP request gets at the peer port, which does not speak HTTP.
+  // A reset connection, or a response that is not HTTP (`HPE_`), is what a request gets at a node's port for the peer
+  // protocol. So the user may have given the wrong port.
   const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
   return isPeerPort ? "; if that is the peer port (--listen, 7401), use the HTTP port instead (--http, 7400)" : "";
 }

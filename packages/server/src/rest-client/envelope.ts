@@ -45,7 +45,10 @@ export interface OpenConflict {
 /** One key, or one item of an ordered bucket, in a listing that includes values. */
 export type ListedItem = Pick<Envelope, "key" | "sort" | "siblings" | "merged" | "paths" | "unmerged">;
 
-/** Parses a response like {@link jsonOf}, but the numbers in merged values keep all their digits. */
+/**
+ * Parses a response's JSON like {@link jsonOf}. If it has merged documents, the numbers in those keep all their digits,
+ * even where a JavaScript number would round them.
+ */
 export function itemsOf(reply: HttpReply): Record<string, unknown> {
   const found = jsonOf(reply);
   return reply.body.includes('"paths":') ? (withDigits(reply.body.toString()) as typeof found) : found;

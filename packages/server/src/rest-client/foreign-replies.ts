@@ -5,8 +5,9 @@ import type { HttpRequest, HttpReply } from "./messages.js";
 const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
 
 /**
- * Whether a 200 or 404 would be taken for a key's value or its absence, although it lacks the headers or body that a
- * node sends.
+ * Whether a response seems to come from a proxy or another server, and would be mistaken for a key's value or for "not
+ * found". That is a 200 for a key without Kvorum's headers, or a 404 that lacks the content type or body with which a
+ * node reports that something does not exist.
  */
 export function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
   if (status === 200)

@@ -19,19 +19,22 @@ import { isOffered, sendBody } from "./send-body.js";
 export interface HttpClientOptions {
   /** The most connections that are open at the same time. */
   readonly connections?: number;
-  /** A request fails if no byte arrives for this time. */
+  /** The idle timeout: a request fails if its connection is idle for this long. Single requests can set another. */
   readonly silenceMs?: number;
   /** The access token, which is sent with every request. */
   readonly token?: string | undefined;
   /** The certificates for `https:` URLs, if the server's comes from the cluster's own certificate authority. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * The name of the member that is expected at the URL, if the cluster has supplied that address. Its certificate is
-   * then accepted if it names the member, even if it does not list the address; members verify each other in the same
-   * way. With `true`, any member is accepted.
+   * The name of the member that is expected at the URL, if the address comes from the cluster's list of members. The
+   * server's TLS certificate is then accepted if it was issued for that member, even if it does not list the host;
+   * members verify each other in the same way. With `true`, the certificate of any member is accepted.
    */
   readonly member?: string | true | undefined;
-  /** Called if the node is unreachable. Resolves with the URL of another member, to which all further requests go. */
+  /**
+   * Called if the node is unreachable. Resolves with the URL of another member, to which all further requests go, or
+   * with undefined if no other member responds.
+   */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
   /** Called for each `Kvorum-Warning` header of a response. */
   readonly onWarning?: ((text: string) => void) | undefined;
@@ -40,7 +43,10 @@ export interface HttpClientOptions {
 export class HttpClient {
   #target: Target;
   findOther: HttpClientOptions["findOther"];
-  /** The call of `findOther` that is in progress. All requests that need another member wait for the same call. */
+  /**
+   * The search for another member to fail over to (`findOther`), while it is in progress. All requests that need
+   * another member wait for the same search.
+   */
   #search: Promise<void> | undefined;
   #member: HttpClientOptions["member"];
   readonly #agent: HttpAgent | HttpsAgent;
@@ -87,7 +93,7 @@ export class HttpClient {
   /**
    * Sends a request and reads the whole response. If the server closed the kept-alive connection at that moment, a read
    * is sent again; a write is not, because it may have arrived. If no connection can be made, the request goes to
-   * another member.
+   * another member, provided that `findOther` finds one.
    * @throws ConnectionError
    */
   async send(request: HttpRequest): Promise<HttpReply> {
@@ -148,8 +154,9 @@ export class HttpClient {
       outgoing.on("response", (incoming: IncomingMessage) => {
         readAll(incoming).then(
           (body) => {
-            // The server refused the request before its body was sent. It would read the next request as that body, so
-            // the connection cannot be reused.
+            // If the request is not completely written, the server has responded without waiting for all of its body,
+            // as when it refuses it. The server would read the next request as that body, so the connection cannot be
+            // reused.
             if (!outgoing.writableFinished) outgoing.destroy();
             if ("kvorum-warning" in incoming.headers)
               for (const text of incoming.headersDistinct["kvorum-warning"] ?? []) this.#onWarning?.(text);
@@ -167,7 +174,8 @@ export class HttpClient {
   #open({ method, path, headers, body, offer }: HttpRequest, silenceMs: number): ClientRequest {
     const bytes = body === undefined ? undefined : "open" in body ? body.bytes : body.byteLength;
     const outgoing = this.#request({
-      // Unlike `setTimeout` alone, this option also limits the wait for a connection to a machine that is off.
+      // The request's `setTimeout`, below, applies only once it is connected. This option also limits the wait for a
+      // connection to a machine that is off.
       timeout: silenceMs,
       agent: this.#agent,
       hostname: this.#target.hostname,
@@ -177,8 +185,8 @@ export class HttpClient {
       headers: {
         ...this.#credentials,
         ...headers,
-        // A proxy may decode `%2E` and `%2F`, and then a different key would be read or written. So the path is
-        // repeated in a header, and the node compares the two.
+        // A proxy may decode `%2E` and `%2F` (a dot or slash in a key) and normalize the path, and then a different key
+        // would be read or written. So the path is repeated in a header, and the node compares the two.
         ...(/%2[EF]/.test(path) ? { "kvorum-path": path.split("?")[0] as string } : {}),
         ...(bytes === undefined ? {} : { "content-length": String(bytes) }),
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
@@ -196,7 +204,10 @@ export class HttpClient {
   }
 }
 
-/** How many times within the idle timeout a download is checked for progress. */
+/**
+ * A download is aborted if the server sends nothing for the idle timeout. Its progress is checked this many times
+ * within that timeout.
+ */
 const SILENCE_STEPS = 10;
 
 /**

@@ -18,9 +18,15 @@ export interface HttpRequest {
    * {@link LazyBody} is always sent this way.
    */
   readonly offer?: boolean;
-  /** Raises the client's idle timeout to this value, for a request that the server may take long to answer. */
+  /**
+   * Raises the client's idle timeout (how long the server may stay silent) to at least this value, for a request that
+   * the server may take long to answer.
+   */
   readonly patienceMs?: number | undefined;
-  /** Replaces the client's idle timeout, for a request whose response is of no use after this time. */
+  /**
+   * Replaces the client's idle timeout (how long the server may stay silent), even by a shorter one, for a request
+   * whose response is of no use after this time.
+   */
   readonly silenceMs?: number | undefined;
 }
 

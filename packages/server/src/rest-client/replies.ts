@@ -34,7 +34,7 @@ export interface Stored {
    */
   readonly context: string | undefined;
   readonly version?: string | undefined;
-  /** The number of values that the key has now. */
+  /** The number of values that the key has after the write. It is more than 1 if concurrent versions remain. */
   readonly siblings: number;
   /** The number of unresolved conflicts. Set only after a write of a document. */
   readonly questions?: number | undefined;
@@ -76,8 +76,8 @@ export function problemOf(reply: HttpReply): Problem {
 }
 
 /**
- * For each type of problem: how the server's advice for HTTP clients begins, after the last semicolon of its message,
- * and the equivalent advice for the command line, which replaces it.
+ * Some error messages of the server end with advice for HTTP clients, after a semicolon. For each such type of problem,
+ * this has the words with which that advice begins, and the equivalent advice for the command line, which replaces it.
  */
 const commandAdvice: Readonly<Record<string, readonly [http: string, command: string]>> = {
   "urn:kvorum:exists": ["If-None-Match", "leave out --if-absent to replace it"],

@@ -25,7 +25,8 @@ export interface ReadOptions extends QuorumOptions {
 export interface WriteOptions extends QuorumOptions {
   readonly restore?: true | undefined;
   /**
-   * The causal context of the write. With the word `current`, the write replaces the versions that a quorum has now.
+   * The causal context of the write. With the word `current` in its place, the node first reads the key from a quorum,
+   * and the write replaces the versions that it finds.
    */
   readonly context?: string | undefined;
   readonly contentType?: string | undefined;
@@ -44,13 +45,13 @@ export interface WriteOptions extends QuorumOptions {
   readonly purge?: true | "prefix" | undefined;
   readonly idempotencyKey?: string;
   /**
-   * 1 for the first attempt. A higher number tells the server that a write with the same idempotency key may already
-   * exist.
+   * The number of this attempt to send the write, from 1. With 1, the client promises that it has sent no earlier
+   * attempt with the same idempotency key. A higher number tells the server that such a write may already exist.
    */
   readonly attempt?: number;
   /**
-   * The value is not an edit of the versions that it replaces, so the node must not record changes against them for
-   * merges.
+   * Says that the value was not made by editing the versions that it replaces, as in an import. The node then does not
+   * record their differences as this writer's changes, on which a later three-way merge would rely.
    */
   readonly isUnrelated?: boolean;
   /** Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). */
@@ -58,12 +59,14 @@ export interface WriteOptions extends QuorumOptions {
 }
 
 /**
- * A running node responds when a request's timeout is over. The client waits this much longer, for the network and for
- * a busy machine.
+ * A running node responds at the latest when a request's timeout is over, if only with an error. The client waits this
+ * much longer than that timeout before it gives up, to allow for the network and for a busy machine.
  */
 const ANSWER_MARGIN_MS = 2_000;
 
-/** The client's idle timeout for a request with this timeout, in milliseconds. */
+/**
+ * How long the client waits for a silent node, in milliseconds, if the node has `timeoutMs` to respond to the request.
+ */
 export function silenceAfter(timeoutMs: number): number {
   return timeoutMs + ANSWER_MARGIN_MS;
 }

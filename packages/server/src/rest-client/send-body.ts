@@ -3,8 +3,9 @@ import type { ClientRequest } from "node:http";
 import type { LazyBody, HttpRequest } from "./messages.js";
 
 /**
- * How long to wait after `100 Continue` before sending the body. A server that refuses the request does so immediately
- * after.
+ * How long to wait after the server's `100 Continue` before sending a request's body. A server or proxy may send that
+ * interim response automatically, and refuse the request immediately afterwards. The pause lets such a refusal arrive
+ * before a large body is sent in vain.
  */
 const REFUSAL_GRACE_MS = 20;
 const OFFER_UNANSWERED_MS = 1000;
@@ -24,8 +25,9 @@ export function sendBody(outgoing: ClientRequest, { body, offer }: HttpRequest):
 }
 
 /**
- * Sends the headers, and the body when the server has asked for it, unless a refusal follows within {@link
- * REFUSAL_GRACE_MS}.
+ * Sends a request with `Expect: 100-continue`: first the headers, and then the body, unless the server refuses the
+ * request in between. The body follows {@link REFUSAL_GRACE_MS} after the server's `100 Continue`, or after
+ * `OFFER_UNANSWERED_MS` if the server says nothing.
  */
 function offerBody(outgoing: ClientRequest, body: Uint8Array | LazyBody): void {
   let settled = false;

@@ -17,8 +17,9 @@ type Ask = (headers: Readonly<Record<string, string>>) => Promise<Download>;
 const PAUSES_MS = [100, 400, 1_500, 3_000];
 const CUT = new Set(["ECONNRESET", "EPIPE"]);
 /**
- * The errors after which a resuming request is retried. They include a refused connection, because a proxy may be
- * restarting. At the first request, that error means that the member is down.
+ * The errors after which a request to resume a snapshot's download is retried. They include a refused connection,
+ * because a proxy may be restarting. The first request of a download is not retried after that error, which there is
+ * taken to mean that the member is down.
  */
 const CUT_OR_REFUSED = new Set([...CUT, "ECONNREFUSED"]);
 
@@ -33,8 +34,8 @@ export async function downloadSnapshot(ask: Ask): Promise<Readable> {
       return { body, offset };
     };
     try {
-      // `yield*` is not used, because it would pass an error of our consumer into `resumed`, which would take it for a
-      // broken connection.
+      // `resumed` requests the rest of the download after an error. So `yield*` is not used: it would throw an error of
+      // this stream's consumer into `resumed`, which would take it for a broken connection.
       for await (const chunk of resumed(first.body, PAUSES_MS, rest)) yield chunk;
     } finally {
       // Requesting the offset after the last byte tells the member to delete the snapshot. If that request fails, the

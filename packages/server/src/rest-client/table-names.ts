@@ -14,21 +14,25 @@ export interface Name {
   readonly key: string;
   readonly sort?: string | undefined;
   /**
-   * For an item of a table: its readable names. The other fields are the stored names, which requests need, and in
-   * which numbers and bytes are encoded.
+   * For an item of a DynamoDB table: the table's name and the item's key values, as users know them. `bucket`, `key`
+   * and `sort` are then the internal names under which the item is stored, which requests need, and in which numbers
+   * and bytes are encoded.
    */
   readonly table?: TableName | undefined;
 }
 
-/** The names to show to the user: for an item of a table its readable names, and otherwise the names as they are. */
+/**
+ * The bucket, key and sort key to show to the user. For an item of a DynamoDB table, these are the table's name and the
+ * item's key values, instead of the internal names under which it is stored.
+ */
 export function readableName(name: Name): Name {
   const { table } = name;
   return table === undefined ? name : { bucket: table.name, key: table.key, sort: table.sort };
 }
 
 /**
- * Refuses a table's name where a bucket is expected. Buckets need not be created, so the command would otherwise find
- * an empty bucket, and succeed.
+ * Refuses a DynamoDB table's name where a bucket is expected. Buckets need not be created, so the command would
+ * otherwise find an empty bucket, and succeed.
  * @throws CliError if a table has the name, and the list of buckets shows that no bucket has it
  */
 export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
@@ -42,15 +46,18 @@ export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
 export interface NamedTable {
   /** The internal bucket that stores the table's items. */
   readonly bucket: string;
-  /** Whether a bucket has the same name; undefined if the token may not list the buckets. */
+  /** Whether a bucket has the same name as the table; undefined if the token may not list the buckets. */
   readonly hasNamesake: boolean | undefined;
 }
 
-/** Looks up a table by its name. Undefined if there is none, or if the token may not see it. */
+/**
+ * Looks up a DynamoDB table by its name. Undefined if there is none, or if the token may not see it. Also undefined if
+ * too few members respond to tell, provided that a bucket may have that name.
+ */
 export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTable | undefined> {
   const bucket = await bucketOfTable(api, name).catch(async (error: unknown) => {
-    // Without a majority, the node cannot tell whether the table exists. That does not matter if a bucket may have the
-    // name, because the bucket takes precedence.
+    // If no majority of the members responds, the node cannot tell whether the table exists. That does not matter if a
+    // bucket may have the name, because the bucket takes precedence.
     const isUnknown = error instanceof CliError && error.problem.type === "urn:kvorum:quorum-not-met";
     if (isUnknown && (await hasBucket(api, name)) !== false) return undefined;
     throw error;
@@ -77,8 +84,9 @@ export async function bucketMeant(api: KvorumApi, name: string): Promise<string>
 }
 
 /**
- * The stored names that a user means. If only a table has the name in `bucket`, the node encodes the item's key;
- * otherwise the names stay as they are.
+ * Translates the names that a user has typed into those under which the data is stored. If `name.bucket` names a
+ * DynamoDB table and no bucket, the result has the table's internal bucket, and the item's key as the node encodes it.
+ * Otherwise the names stay as they are.
  */
 export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
   const bucket = await bucketMeant(api, name.bucket);
@@ -91,8 +99,10 @@ export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
 }
 
 /**
- * The internal bucket of the table `name`; undefined if there is no such table.
- * @throws CliError if the node is too busy to tell, so that a table is not taken for an empty bucket
+ * The internal bucket that stores the items of the DynamoDB table `name`; undefined if there is no such table, or if
+ * the token may not see it.
+ * @throws CliError if the node cannot tell, as when it is overloaded or reaches no majority, so that a table is not
+ * taken for an empty bucket
  */
 export async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (!isName(name)) return undefined;

@@ -7,7 +7,7 @@ import { shownNames } from "@kvorum/core/checks";
 export const exitCodes = { done: 0, failed: 1, usage: 2, notFound: 3, siblings: 4, storage: 5, partial: 6 } as const;
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
 
-/** A problem document as the HTTP API returns it. Problems that the command line finds itself have no `status`. */
+/** A problem document as the HTTP API returns it. Most problems that the command line finds itself have no `status`. */
 export interface Problem {
   /** `urn:kvorum:<name>`. Scripts can rely on it: it never changes. */
   readonly type: string;
@@ -43,8 +43,8 @@ export function notFoundError(names: Parameters<typeof shownNames>[0]): CliError
 }
 
 /**
- * The error for a failure outside of the cluster, such as an unreadable file, a broken connection, or a response that
- * is not Kvorum's.
+ * The error for a failure that the command line detects itself, such as a file that it cannot write, or a response that
+ * is not Kvorum's. The command exits with 1, and the problem's type is `urn:kvorum:` followed by `name`.
  */
 export function failedError(name: string, title: string, detail: string, more: Record<string, unknown> = {}): CliError {
   return new CliError(exitCodes.failed, { type: `urn:kvorum:${name}`, title, detail, ...more });
@@ -68,7 +68,8 @@ export function problemError(problem: Problem, status: number, retryAfterMs?: nu
 /** The problem in one line for people. For a write it also says whether the write may have had an effect. */
 export function problemLine(problem: Problem): string {
   const detail = oneLine(problem.detail === "" ? problem.title : problem.detail);
-  // Add nothing to `outcome-unknown`. Its own detail says what is known, which may be that the write has taken effect.
+  // A write with the effect `unknown` gets a warning that it may still take effect, except for the problem
+  // `outcome-unknown`. That problem's own detail says what is known, which may be that the write has taken effect.
   if (problem["effect"] !== "unknown" || problem.type === "urn:kvorum:outcome-unknown") return detail;
   return `${detail}${detail.endsWith(".") ? "" : "."} The outcome of the write is unknown: it may still take effect`;
 }

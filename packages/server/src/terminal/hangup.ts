@@ -6,15 +6,15 @@ import { closeSync } from "node:fs";
 import { isatty } from "node:tty";
 
 /**
- * The file descriptors that are checked for a terminal. On macOS stdin is left out, because its `nohup` redirects only
- * the output.
+ * The file descriptors that are checked for a terminal. If none of them is one, as under `nohup`, the command ignores
+ * SIGHUP. On macOS stdin is left out, because its `nohup` redirects only the output.
  */
 const DESCRIPTORS = process.platform === "darwin" ? [1, 2] : [0, 1, 2];
 
 /**
- * Returns whether SIGHUP should stop this process, and otherwise ignores the signal. Node.js resets the signal's
- * disposition that `nohup` has set, so only the redirected streams show that `nohup` was used. Call this at the start,
- * because a closed terminal is no longer recognized as one.
+ * Returns whether SIGHUP should stop this process, which is so if it has a terminal. Otherwise it makes the process
+ * ignore the signal. Node.js resets the signal's disposition that `nohup` has set, so only the redirected streams show
+ * that `nohup` was used. Call this at the start, because a closed terminal is no longer recognized as one.
  */
 export function prepareForHangup(): boolean {
   const terminals = DESCRIPTORS.filter((descriptor) => isatty(descriptor));

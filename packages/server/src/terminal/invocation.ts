@@ -4,9 +4,10 @@ import { basename, delimiter, join } from "node:path";
 import { quoted } from "@kvorum/core/checks";
 
 /**
- * Returns `kvorum` if the user's shell finds it, as after a global installation or in a container. Otherwise returns
- * `npx kvorum`, which works in a checkout and in a project that has installed the package. `script` is the path of the
- * running program.
+ * Returns what the user has to type to run this program, for the commands that it suggests. `script` is the path of the
+ * running program. If that is the bundle `kvorum.mjs`, the result is `node` with that path. Otherwise it is `kvorum` if
+ * the user's shell finds that, as after a global installation or in a container, and else `npx kvorum`, which works in
+ * a checkout and in a project that has installed the package.
  */
 export function invocationOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
   if (basename(script) === "kvorum.mjs") return `node ${quoted(script)}`;

@@ -17,7 +17,7 @@ export interface Io {
   readonly stdout: OutputStream;
   readonly stderr: OutputStream;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** How the user calls the command line: `kvorum`, or `npx kvorum`. */
+  /** What the user types to run this program, such as `kvorum` or `npx kvorum`. Suggested commands begin with it. */
   readonly invocation?: string;
   /** The name of the user who runs the process; undefined if the system has none. */
   readonly user?: string | undefined;
@@ -26,18 +26,24 @@ export interface Io {
    * provide them.
    */
   argumentBytes?(): readonly Buffer[] | undefined;
-  /** Calls `listener` for each signal that asks the process to end, SIGHUP of a closed terminal included, until the returned function is called. */
+  /**
+   * Calls `listener` for each signal that asks the process to end: SIGTERM, SIGINT, SIGUSR2, and SIGHUP if the process
+   * has a terminal. The returned function removes the listener.
+   */
   onSignal(listener: (signal?: NodeJS.Signals) => void): () => void;
   /**
-   * Set by a command whose purpose is not its output, such as a node. It then keeps running when stdout can no longer
-   * be written.
+   * Set by a long-running command whose purpose is not its output, such as `kvorum start`. The process then keeps
+   * running when stdout can no longer be written, whereas other commands end.
    */
   outlivesReader?: boolean;
   /** Ends the process immediately, without waiting for running operations. */
   exitNow(code: number): void;
 }
 
-/** What an engine such as the live restore needs of its command in order to tell the user what it does. */
+/**
+ * What long-running work, such as a restore into a running cluster, needs of its command in order to report its
+ * progress to the user.
+ */
 export interface Terminal {
   readonly io: Io;
   /** Prints one line for people on stderr. */
@@ -113,7 +119,7 @@ export async function readAll(stream: Readable): Promise<Buffer> {
 
 /**
  * Colours are used at a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal cannot show them.
- * `FORCE_COLOR` turns them on everywhere.
+ * `FORCE_COLOR` turns them on for any stream, unless `NO_COLOR` is set too.
  */
 export function wantsColour(stream: OutputStream, env: Io["env"]): boolean {
   if ((env["NO_COLOR"] ?? "") !== "") return false;

@@ -27,8 +27,9 @@ export function printableLines(text: string): string {
 }
 
 /**
- * A key on a line of its own. It is printed as a JSON string if it contains control characters or begins with a
- * quotation mark. So a line that begins with `"` is always JSON, and all others are the key itself.
+ * Formats a key so that it stays on one line of the output. It is printed as a JSON string if it contains control
+ * characters or begins with a quotation mark. So a line that begins with `"` is always JSON, and all others are the key
+ * itself.
  */
 export function keyLine(key: string): string {
   return key.startsWith('"') || key.search(UNPRINTABLE) !== -1 ? printableJson(key) : key;

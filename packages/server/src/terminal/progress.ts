@@ -5,7 +5,10 @@
 import type { OutputStream } from "./io.js";
 
 export interface ProgressBar {
-  /** Moves the bar by `by`, in the unit of its total. `message` is only called when the bar is drawn. */
+  /**
+   * Moves the bar by `by`, in the unit of its total. `message` returns the text next to the bar. It is called only when
+   * the bar is redrawn, which most calls skip.
+   */
   advance(by: number, message: () => string): void;
   /** Removes the bar, before other lines are printed. */
   clear(): void;

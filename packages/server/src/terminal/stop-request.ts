@@ -1,4 +1,7 @@
-/** Tells a long-running command to stop: after SIGTERM or SIGINT, or when its terminal or its parent process has ended. */
+/**
+ * Tells a long-running command to stop: after a signal such as SIGTERM or SIGINT, or when its terminal or its parent
+ * process has ended.
+ */
 import type { Io } from "./io.js";
 
 const STOPPED_AT_ONCE = 1;
@@ -7,7 +10,10 @@ const LOOK_MS = 500;
 export class StopRequest {
   /** Resolves when the command is to stop. */
   readonly requested: Promise<undefined>;
-  /** Called at a second signal. If it is not set, a second signal ends the process at once. */
+  /**
+   * Called at each further signal after the one that requested the stop, except for SIGHUP. If it is not set, a second
+   * signal ends the process at once.
+   */
   onRepeat: (() => void) | undefined;
   readonly #io: Io;
   readonly #forget: () => void;

@@ -10,8 +10,9 @@ import { dirname, join, resolve, sep } from "node:path";
 const BUILD_SIGNS = [".dockerignore", "Dockerfile", "Containerfile", ".git"];
 
 /**
- * The ignore files that must list the private keys in `dir`, each with its lines. Git ignores both keys. Docker ignores
- * only `ca.key`, because an image may need its `tls.key`.
+ * The ignore files that must list the private keys in `dir`, each with its lines. Git is to ignore both the certificate
+ * authority's key (`ca.key`) and a certificate's key (`tls.key`). Docker is to ignore only `ca.key`, because an image
+ * may need its `tls.key`.
  */
 export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, readonly string[]> {
   const files = new Map([[join(dir, ".gitignore"), ["ca.key", "tls.key"]]]);
@@ -23,8 +24,8 @@ export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, re
 }
 
 /**
- * `dir` and its parent directories, up to the root of its Git checkout. Outside of a checkout, only the parents within
- * `cwd` count.
+ * The directories that may be the root of a Docker build context that includes `dir`: `dir` and its parents, up to the
+ * root of its Git checkout. Outside of a checkout, only the parents within `cwd` count.
  */
 function foldersOfProject(dir: string, cwd: string): readonly string[] {
   const folders = [];

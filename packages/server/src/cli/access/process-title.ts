@@ -2,7 +2,11 @@
 
 const SECRET_OPTION = /^(--(?:join-|link-)?token)(=.*)?$/s;
 
-/** The command line with `*` in place of each token. Undefined if it contains no token. */
+/**
+ * The command line with `*` in place of the value of each `--token`, `--join-token` and `--link-token`. It becomes the
+ * process's title, so that `ps` does not show these secrets to other users. Undefined if none of these options is
+ * given.
+ */
 export function titleWithoutSecrets(args: readonly string[]): string | undefined {
   if (!args.some((each) => SECRET_OPTION.test(each))) return undefined;
   const shown = args.map((each, at) => {

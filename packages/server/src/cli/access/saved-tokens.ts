@@ -15,8 +15,8 @@ export function savedToken(env: Io["env"], url: string): string | undefined {
 }
 
 /**
- * Normalizes a node's URL, so that all its spellings are equal. The scheme is kept, so that a token saved for `https:`
- * is never sent unencrypted.
+ * Normalizes a node's URL, so that a saved token is also found under another usual spelling, such as `localhost` for
+ * `127.0.0.1`. The scheme is kept, so that a token saved for `https:` is never sent unencrypted.
  */
 function nodeAt(url: string): string {
   const whole = url.includes("://") ? url : `http://${url}`;
@@ -28,7 +28,7 @@ function nodeAt(url: string): string {
 /**
  * Reads the administrator's token from the data directory in `KVORUM_DATA`, as in a node's container. That grants
  * nothing new, because a user who can read the directory has full access anyway. Undefined if the variable is not set,
- * or if the directory has no token because another member bootstrapped the cluster.
+ * or if the token's file cannot be read. The file is usually missing if another member bootstrapped the cluster.
  */
 export function tokenOfNode(env: Io["env"]): string | undefined {
   const folder = env["KVORUM_DATA"];

@@ -6,9 +6,11 @@ import { checkTls, type PemFile, type TlsFiles } from "@kvorum/client/internal/t
 import { messageOf, usageError } from "../../terminal/exit.js";
 
 /**
- * `path` is the certificate of the cluster's certificate authority, or a directory that has it as `ca.crt`. If the
- * directory also has `tls.crt` and `tls.key`, the command presents them as its client certificate.
- * @throws CliError
+ * Reads the certificates for `--tls`. `path` is the certificate of the cluster's certificate authority, or a directory
+ * that has it as `ca.crt`. If the directory also has `tls.crt` and `tls.key`, the command presents them as its client
+ * certificate. Unless the command has an access token (`hasToken`), that certificate must be valid for client
+ * authentication.
+ * @throws CliError if a file is unreadable or invalid
  */
 export function readTls(path: string, hasToken = false): TlsOptions {
   try {

@@ -7,7 +7,10 @@ import { ConfigError } from "../../config/config-error.js";
 import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
 import { drawKeys, parseIdentities } from "../../backups/cluster/age/age-keys.js";
 
-/** Writes a new secret key to a file that must not exist yet. Returns the public key. */
+/**
+ * Generates a key pair for encrypted backups, and writes it to a file that must not exist yet. Returns the public key,
+ * with which backups are encrypted.
+ */
 export async function makeKey(path: string): Promise<string> {
   const { recipient, identity } = drawKeys();
   const text = `# created: ${new Date().toISOString()}\n# public key: ${recipient}\n${identity}\n`;

@@ -19,8 +19,8 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   const { unreadable } = place;
   const judged: Judged[] = [];
   for (const each of place.backups) judged.push(await place.judge(each));
-  // List the backups again, and drop those that another process has pruned while we read their files. They would seem
-  // damaged.
+  // List the backups again, and drop those that another process has deleted (`backup --keep`) while we read their
+  // files. Such a backup would otherwise be reported as damaged.
   const still = await listBackups(place.store);
   const backups = judged.filter(({ name }) => still.includes(name));
   const flawed = backups.filter(({ isDamaged, state }) => isDamaged || !isGood(state));

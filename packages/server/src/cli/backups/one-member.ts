@@ -1,6 +1,7 @@
 /**
- * `restore D` and `check --data D` after `backup --url U --to D`. That backup holds the whole cluster, but a script
- * that backs up one node after the other means the member at U. So these commands work on that member alone.
+ * `kvorum restore DIR` and `kvorum check --data DIR`, for a directory that `kvorum backup --url URL --to DIR` has
+ * written. That backup holds the whole cluster, but a script that backs up one node after the other means only the
+ * member at that URL. So these commands work on that member alone.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -18,8 +19,9 @@ export function isPlace(folder: string): boolean {
 }
 
 /**
- * Finds the member that the backup command reached at its `--url`, and the backup's name. A backup that lacks other
- * members is accepted, because only this one is needed.
+ * Chooses a backup of a whole cluster, and finds the member to which `kvorum backup --url` was pointed when that backup
+ * was taken. Returns the member's name, and in `at` the backup's name. A backup that lacks other members is accepted,
+ * because only this member is needed.
  */
 export async function memberAtUrl(
   cli: Cli,

@@ -46,8 +46,8 @@ export async function rehearsed(
       members.push({ name, keys, bytes, damages: damagedRecords.length + damagedFacts.length + problems.length });
     }
     tokens = await settleTokens(cli, restored);
-    // Counting is retried, because for a moment after the cluster has settled, a member may still refuse to list a
-    // partition.
+    // Counting the keys is retried, because the temporary cluster has only just started. For a moment after its members
+    // have agreed on the ring, one of them may still refuse to list a partition.
     return await withScratchCluster(cli, restored, found.backup.at, (api) => patiently(cli, () => counted(cli, api)));
   };
   const buckets = await inScratch(cli, rehearse, { bytes: bytesOf(found.backup) });
@@ -82,8 +82,8 @@ export async function rehearsed(
 }
 
 /**
- * Counts the keys of each bucket by listing them all, because the counts in `/v1/buckets` are only those of the fullest
- * member.
+ * Counts the keys of each bucket by listing them all, because the counts in `/v1/buckets` are only a lower bound: the
+ * number of keys on the member that has the most.
  */
 async function counted(cli: Cli, api: KvorumApi): Promise<readonly Bucket[]> {
   const buckets: Bucket[] = [];

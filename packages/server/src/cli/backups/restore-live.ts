@@ -58,13 +58,14 @@ export async function restoreLive(cli: Cli, options: LiveOptions): Promise<void>
 
 class LiveRestore {
   /**
-   * Whether this command continues an interrupted restore that began with an empty target. The target may then have
-   * keys without `--replace`.
+   * Whether this command continues an interrupted restore of the same backup, which ran without `--replace` and so
+   * began with an empty target (the live bucket or table). Keys in the target may then come from that first run, so
+   * they do not make this one require `--replace`.
    */
   #isResumed = false;
   /**
-   * The advice on how to finish an interrupted restore. It is set from the moment at which the target may have changed,
-   * until the restore is complete.
+   * The advice that is printed if the command ends early: how to finish the restore. It is set just before the first
+   * change to the live bucket or table, and cleared when the restore is complete.
    */
   #howToFinish: string | undefined;
 
@@ -78,8 +79,8 @@ class LiveRestore {
     const { cli, options, target } = this;
     await cli.keepToCluster(target.api);
     const choice = await this.#choose();
-    // Refuse a target that has keys now, to spare the user the wait for the backup's download. `#restore` checks this
-    // again.
+    // If the live bucket or table must be empty but has keys, refuse at once, to spare the user the wait for the
+    // backup's download. `#restore` checks this again.
     const standing = await target.describe();
     if (!this.#mayHaveKeys && standing !== undefined && (await hasKeys(target.api, standing))) throw this.#notEmpty();
     const { backup, state } = choice.found;
@@ -101,8 +102,10 @@ class LiveRestore {
   }
 
   /**
-   * Chooses the backup: that of an interrupted restore if there is one. The user must explicitly accept an older,
-   * damaged or incomplete backup, because `--replace` would delete the keys that it lacks.
+   * Chooses the backup to restore. After an interrupted restore it takes the same backup again, unless `--at` or
+   * `--cluster` asks for another. It refuses to fall back on an older backup unless that is named with `--at`, and to
+   * use a damaged or incomplete one without `--allow-incomplete`, because `--replace` would delete the live keys that
+   * such a backup lacks.
    */
   async #choose(): Promise<Choice> {
     const { cli, options, target } = this;
@@ -181,7 +184,10 @@ class LiveRestore {
     return counts;
   }
 
-  /** Prints the plan with its warnings. Returns the names of the links that replicate the target to other sites. */
+  /**
+   * Prints what the restore would change, with warnings. Returns the names of the links that replicate the live bucket
+   * to other clusters, as far as the token may see them. Throws if such a link forbids one of the changes.
+   */
   async #show(sync: Sync, plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
     const { cli, options, target } = this;
     const lines = planLines(target, plan, replaces);
@@ -212,8 +218,9 @@ class LiveRestore {
   }
 
   /**
-   * Refuses a restore that would change keys which a read-only or prefix-limited link protects at this site. The nodes
-   * would refuse those writes, and the restore would stop half-way.
+   * Refuses a restore that would change keys which the link makes read-only in this cluster: all keys if the link is
+   * read-only, and otherwise the keys outside of the link's prefix. The nodes would refuse those writes, and the
+   * restore would stop half-way.
    */
   async #requireWritable(sync: Sync, plan: Plan, link: LinkStatus): Promise<void> {
     const { name, prefix, readOnly } = link;
@@ -263,7 +270,10 @@ class LiveRestore {
   }
 }
 
-/** For messages: what the user may lose by restoring a backup that is not `whole`. */
+/**
+ * For messages: what the user may lose by restoring a backup that is not `whole`, which means that it lacks members, or
+ * that their snapshots are not of one moment.
+ */
 function riskOf(state: Choice["found"]["state"]): string {
   return isGood(state)
     ? "The other members have every write, except some with w=1 or that fallbacks took"
@@ -289,8 +299,8 @@ function checkName(noun: Collection["noun"], name: string): void {
  */
 async function described(cli: Cli, source: Collection): Promise<Described> {
   const { api, noun, name } = source;
-  // This is retried, because for a moment after the cluster has settled, a member may still refuse requests for a
-  // partition.
+  // This is retried, because the temporary cluster that serves the backup has only just started. For a moment after its
+  // members have agreed on the ring, one of them may still refuse requests for a partition.
   const { found, buckets } = await patiently(cli, async () => {
     const list = await api.json<{ buckets: { name: string; table?: string }[]; partial?: true }>("/v1/buckets");
     if (list.partial === true) return "not all members have listed their buckets";

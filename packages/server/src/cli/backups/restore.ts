@@ -42,8 +42,8 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 }
 
 /**
- * Chooses the backup. It tells the user which newer backups it skips, and which other clusters have backups at the
- * destination.
+ * Chooses the backup to restore among those at the backup destination (`--from`), and reads the decryption keys. It
+ * tells the user which newer backups it skips as unusable, and which other clusters have backups there.
  */
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
@@ -61,7 +61,8 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
     );
     const text = `${store.place} has backups of the clusters ${clusters.join(" and ")}`;
     // After all disks were lost, an empty cluster may have started in place of the old one, and taken the newest
-    // backups. So a much smaller backup is not chosen silently.
+    // backups. So if another cluster's backup is more than twice as large as the one that was found, the user must
+    // choose.
     if (at === undefined && others.some(({ backup }) => bytesOf(backup) > 2 * bytesOf(found.backup))) {
       throw usageError(`${text}. The newest is much smaller than an older one: choose with --cluster`);
     }
@@ -72,7 +73,8 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
 
 export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<RestoredFrom> {
   const { data, member, newCluster } = options;
-  // A member that rejoins its running cluster needs only the cluster's id, which even an incomplete backup has.
+  // A member that is restored into its running cluster starts empty, and copies its data from the other members. So it
+  // needs no data from the backup, only the cluster's id, which even an incomplete backup has.
   const isJoining = member !== undefined && newCluster === undefined;
   const choice = await chosen(cli, options, { orFlawed: isJoining });
   const { name, state, missing, isDamaged, backup } = choice.found;
@@ -82,8 +84,8 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     for (const each of missing) {
       cli.say(`${printable(each.name)} is not in this backup: ${advice.notInBackup}`);
     }
-    // The user has named this backup with `--at`, and may have chosen it before it was damaged. So the exit code
-    // reports the loss.
+    // The user may have picked this backup for `--at` before its files were damaged. So the exit code reports that only
+    // a part of it could be restored.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
   if (!isJoining && !isGood(state)) cli.exit = exitCodes.partial;
@@ -102,8 +104,8 @@ export async function fetched(cli: Cli, choice: Choice, target: Target): Promise
 }
 
 /**
- * Restores the data of a backup, with a progress bar. @throws ConfigError if the backup is encrypted and no key was
- * given
+ * Restores the members' data directories from a backup, with a progress bar.
+ * @throws ConfigError if the backup is encrypted and no key was given
  */
 export async function fetchedMembers(cli: Cli, choice: Choice, target: Target): Promise<readonly Restored[]> {
   const { found, identities } = choice;

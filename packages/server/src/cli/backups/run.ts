@@ -25,13 +25,17 @@ export interface ClusterBackupOptions extends ClientOptions, Retention {
 
 interface Destination {
   readonly store: BackupStore;
-  /** The destination as this process last saw it, so that each backup downloads only the catalogs that are new. */
+  /**
+   * What this process last read from the backup destination. It serves as a cache: each backup has a catalog that lists
+   * its files, and the next backup downloads only the catalogs that are not here yet.
+   */
   earlier?: Place;
 }
 
 /**
- * The pause before the next attempt after a failed or incomplete backup, unless `--every` is shorter. It doubles with
- * each incomplete backup in a row, so that the backups which `--keep` retains span more than a few minutes.
+ * With `backup --every`: the pause before the next attempt after a failed or incomplete backup. It doubles with each
+ * further incomplete backup until a complete one succeeds, so that the backups which `--keep` retains span more than a
+ * few minutes. The pause is never longer than the interval of `--every`.
  */
 const RETRY_MS = 60_000;
 const ATTEMPTS_MAX = 3;
@@ -83,7 +87,8 @@ async function isDue(dueMs: number, stop: StopRequest): Promise<boolean> {
 
 /**
  * When the first backup of `--every` is due, in ms since the epoch. A restarted process keeps the schedule of this
- * cluster's last backup, if that one is `whole` and not from the future. Otherwise a backup is due at once.
+ * cluster's last backup, if that one is `whole` (it has all members, as of one moment) and is not dated in the future.
+ * Otherwise a backup is due at once.
  */
 async function firstDueMs(cli: Cli, destination: Destination, options: ClientOptions, every: number): Promise<number> {
   const place = (destination.earlier = await Place.read(destination.store));
@@ -96,8 +101,9 @@ async function firstDueMs(cli: Cli, destination: Destination, options: ClientOpt
 }
 
 /**
- * Takes a backup, and retries with a fresh list of members if their snapshots do not show one moment. The last attempt
- * is kept in any case, because a `torn` backup is better than none.
+ * Takes a backup. If the members' snapshots were not taken at one common moment, it retries with a fresh list of
+ * members. The last attempt is kept even then: such a `torn` backup may contain half of a transaction, but is better
+ * than none.
  */
 async function attempted(cli: Cli, destination: Destination, options: ClusterBackupOptions): Promise<TakenBackup> {
   const { encryptTo: recipients = [], verify = false } = options;

@@ -17,11 +17,14 @@ import type { Cli } from "../cli.js";
 import { failedError, messageOf } from "../../terminal/exit.js";
 import { plural, printable } from "../../terminal/output.js";
 
-/** The scratch cluster's start fails if its members make no progress for this long. */
+/**
+ * A restore that reads a backup through a temporary cluster gives up if it has waited this long for that cluster
+ * without any sign of progress.
+ */
 const STUCK_MS = 2 * 60_000;
 /**
- * How long to wait for hinted handoff that makes no progress. The restore then continues with a warning, because a hint
- * may be waiting for a member that the backup lacks.
+ * How long a restore waits while the number of hints in its temporary cluster, which runs the members of the backup,
+ * does not fall. It then continues with a warning, because a hint may be waiting for a member that the backup lacks.
  */
 const HINTS_STUCK_MS = 10_000;
 const TELL_MS = 5_000;
@@ -29,8 +32,9 @@ const LOOK_MS = 100;
 const CONNECTIONS = 16;
 
 /**
- * Starts the restored members, calls `work` with the API of one of them, and stops them again. `atMs` is the time of
- * the backup, at which their clocks stand still.
+ * Starts the restored members in this process as a temporary (*scratch*) cluster, calls `work` with the API of one of
+ * them, and stops them again. `atMs` is the time of the backup. The members' wall clocks stand still at that time, so
+ * that no value expires.
  */
 export async function withScratchCluster<T>(
   cli: Cli,
@@ -43,8 +47,9 @@ export async function withScratchCluster<T>(
   const scratch: Scratch = { atMs, peers: new Set() };
   const start = async (member: Restored, seeds: readonly string[]): Promise<void> => {
     const config = { ...configOf(member, seeds, restored.length), scratch };
-    // The backed-up cluster may require tokens that we do not have. So the scratch cluster always requires tokens, and
-    // its first member writes a new administrator's token for us.
+    // The cluster from which the backup was taken may require access tokens that we do not have. So the temporary
+    // cluster is always started with authentication, and its first member writes a new administrator's token to a file,
+    // from which we read it.
     nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
   };
   try {
@@ -55,7 +60,8 @@ export async function withScratchCluster<T>(
     for (const started of await Promise.allSettled(others.map((member) => start(member, seeds))))
       if (started.status === "rejected") throw started.reason;
     const token = (await readFile(join(first.data, ADMIN_TOKEN_FILE), "utf8")).trim();
-    // Override the user's token and certificates, which belong to the live cluster.
+    // Connect with the temporary cluster's own token and without TLS. The token and certificates in the user's
+    // environment belong to the live cluster.
     apis.push(
       ...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token, tls: "" }, CONNECTIONS)),
     );
@@ -72,8 +78,8 @@ export async function withScratchCluster<T>(
 }
 
 /**
- * The configuration of one scratch member. All members share this machine's memory. They also share one thread, so the
- * more there are, the less often each gossips.
+ * The configuration of one member of the temporary cluster through which a backup is read. All members share this
+ * machine's memory. They also share one thread, so the more there are, the less often each gossips.
  */
 function configOf(
   { name, data }: Restored,
@@ -90,8 +96,9 @@ function configOf(
     gossipInterval: `${Math.max(100, 25 * members)}ms`,
     handoffInterval: "200ms",
   });
-  // The hints for a missing member are handed over only after `messageLifeMs`. A short time is safe here, because no
-  // client writes and no tombstones are collected.
+  // A hint for a member that the backup lacks goes to another owner only after `messageLifeMs`, the longest time for
+  // which a message is assumed to be in flight. A short time is safe here, because no client writes and no tombstones
+  // are collected.
   return { ...config, messageLifeMs: 1_000, reapIntervalMs: 24 * 3_600_000 };
 }
 
@@ -102,7 +109,7 @@ async function built(cli: Cli, nodes: readonly RunningNode[]): Promise<undefined
 
 /**
  * Retries `attempt` while it throws, or returns a text that says what it is waiting for, and prints that text every few
- * seconds. It gives up when the text has not changed for {@link STUCK_MS}.
+ * seconds. An error's message counts as such a text. It gives up when the text has not changed for {@link STUCK_MS}.
  */
 export async function patiently<T extends object>(cli: Cli, attempt: () => Promise<T | string>): Promise<T> {
   let last = "";
@@ -125,8 +132,9 @@ export async function patiently<T extends object>(cli: Cli, attempt: () => Promi
 }
 
 /**
- * What the scratch cluster is still waiting for; undefined once it has settled. It also removes the members that the
- * backup lacks, for which the cluster would wait forever.
+ * What the temporary cluster that runs a backup's members (`names`) is still waiting for. Undefined once they reach
+ * each other, agree on the ring, and move no data. This function also removes the members that the backup lacks, for
+ * which the cluster would wait forever.
  */
 async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): Promise<string | undefined> {
   const views: ClusterView[] = await Promise.all(apis.map((api) => api.cluster()));

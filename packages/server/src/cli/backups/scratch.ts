@@ -16,21 +16,25 @@ import { formatBytes } from "../../terminal/output.js";
 
 const PREFIX = "kvorum-rehearsal-";
 /**
- * The name of a file that the command locks while it uses the directory. The space keeps it apart from the members'
- * subdirectories, whose names cannot have one.
+ * The name of a file in the temporary directory of a restore. The command keeps the file locked, so that other commands
+ * do not delete the directory as a leftover. The space prevents a clash with the members' subdirectories, whose names
+ * cannot have one.
  */
 const LOCK = ".in use";
 /**
- * The program of the janitor: a child process that deletes the directory when its stdin closes. The system closes that
- * pipe when the command ends, also after `kill -9`.
+ * The program of the janitor: a child process that deletes the temporary directory of a restore when its stdin closes.
+ * The system closes that pipe when the command ends, also after `kill -9`.
  */
 const JANITOR = `process.stdin.resume().on("close", () =>
   require("node:fs").rmSync(process.argv[1], { recursive: true, force: true, maxRetries: 5 }))`;
 
 export interface ScratchOptions {
-  /** The free disk space that the work needs at least. */
+  /** The temporary directory is refused if its disk has fewer free bytes than this. */
   readonly bytes?: number;
-  /** Called after a signal, just before the process ends. */
+  /**
+   * Called if a signal such as Ctrl-C stops the command, after the temporary directory is deleted and just before the
+   * process ends.
+   */
   readonly onStop?: () => void;
 }
 
@@ -41,13 +45,14 @@ export async function inScratch<T>(
 ): Promise<T> {
   await removeLeftovers();
   const folder = await newFolder(bytes);
-  // The janitor gets a process group of its own, so that it survives a signal to the command's group.
+  // The janitor is a child process that deletes the directory when this command ends, even by `kill -9`. It gets a
+  // process group of its own, so that it survives a signal to the command's group.
   const janitor = spawn(process.execPath, ["-e", JANITOR, folder], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
     env: {},
   }).on("error", () => undefined);
-  // The removal is synchronous, so that `work` cannot write new files in between.
+  // The removal is synchronous, so that `work` cannot create new files in the directory while it is being deleted.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   process.once("exit", remove);
   const forget = cli.io.onSignal(() => {
@@ -58,8 +63,8 @@ export async function inScratch<T>(
   });
   let unlock: Unlock | undefined;
   try {
-    // The lock file is renamed only when it is locked. Otherwise another command could find it unlocked, and delete the
-    // directory as a leftover.
+    // The lock file shows other commands that the directory is in use. It gets the name that they look for only after
+    // it is locked. Otherwise one of them could find it unlocked, and delete the directory as a leftover.
     unlock = await lockFile(join(folder, `${LOCK} soon`), true);
     await rename(join(folder, `${LOCK} soon`), join(folder, LOCK));
     return await work(folder);
@@ -89,8 +94,9 @@ async function newFolder(bytes: number): Promise<string> {
 }
 
 /**
- * Removes the directories of commands that died together with their janitor processes, as in a power failure. Those of
- * other users cannot be removed, and stay.
+ * Removes the temporary directories that earlier restores have left behind, with unencrypted data in them. That happens
+ * if a command dies together with the child process that cleans up after it, as in a power failure. Directories that
+ * cannot be removed, such as those of other users, stay.
  */
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(tmpdir()).catch(() => [])) {
@@ -102,8 +108,9 @@ async function removeLeftovers(): Promise<void> {
 }
 
 /**
- * Whether a command still uses the directory. Its lock is better evidence than its process id, which another process
- * may have after a reboot or in a new container.
+ * Whether the command that created this temporary directory, with the process id `pid`, still runs. The lock that it
+ * holds on a file there is better evidence than the id, which another process may have after a reboot or in a new
+ * container. So the id is used only if that file does not exist.
  */
 async function isInUse(folder: string, pid: number): Promise<boolean> {
   if (!existsSync(join(folder, LOCK))) return isRunning(pid);

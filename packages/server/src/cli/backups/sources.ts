@@ -10,7 +10,10 @@ import type { BackupOptions, BackupSource } from "../../backups/cluster/take-bac
 import { KvorumApi } from "../../rest-client/api.js";
 import { CliError, messageOf } from "../../terminal/exit.js";
 
-/** A member sends one snapshot at a time. This is how long we wait for another process's download to end. */
+/**
+ * How long a backup keeps retrying a member that refuses its request for a snapshot as `overloaded`. A member sends one
+ * snapshot at a time, so it does that while another process is downloading one.
+ */
 const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
 
@@ -22,8 +25,8 @@ export async function sourcesOf(
   const { cluster, node: via } = first;
   const { protocol } = new URL(api.http.url);
   const connect = ({ name, http }: MemberView): KvorumApi => {
-    // Keep using `--url` for its member: behind a tunnel or a published container port, that member's own address may
-    // be unreachable from here.
+    // For the member that the user's `--url` has reached, keep using that URL: behind a tunnel or a published container
+    // port, that member's own address may be unreachable from here.
     const url = name === via ? api.http.url : `${protocol}//${http}`;
     return new KvorumApi(api.http.toMember(name, url));
   };
@@ -74,7 +77,8 @@ async function viewOf(
     if (view.cluster === first.cluster && view.node === member.name) return view;
     return `${view.node} of cluster ${view.cluster} responds at its address ${member.http}`;
   } catch (error) {
-    // Remove the advice after the semicolon, which is meant for the node at `--url`.
+    // Remove the error's advice to check `--url` or to start a node. That is meant for an address that the user has
+    // typed, whereas this one comes from the cluster.
     return messageOf(error).replace(/; is a node running.*/, "");
   } finally {
     api.http.close();
@@ -90,8 +94,9 @@ async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<Asy
     try {
       return await api.backup(held, cut);
     } catch (error) {
-      // A member with a small `--value-bytes-max` may refuse the list of pieces as too large. Without that list, it
-      // sends its open files whole.
+      // `held.pieces` lists the parts of still-growing files that the backup destination already has, so that the
+      // member can leave them out. A member with a small `--value-bytes-max` may refuse that list as too large. Without
+      // the list, it sends those files whole.
       if (error instanceof CliError && error.problem.status === 413 && held.pieces !== undefined)
         return await snapshotOf(api, { have: held.have }, cut);
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";

@@ -15,7 +15,8 @@ const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;
 const PRINTED = /^(\d{4}-\d\d-\d\d)[T ](\d\d)[:-](\d\d)[:-](\d\d\.\d{3})Z?$/;
 
 /**
- * Turns `--at` into the time of the wanted backup. `listed` has the names of the backups at the destination.
+ * Turns `--at` into the time of the wanted backup. `listed` has the names of the backups at the destination. `isExact`
+ * is set if the text names one backup, so that no older one may be used in its place.
  * @throws ConfigError if `given` is neither a time nor the name of a backup
  */
 export function timeWished(
@@ -25,8 +26,8 @@ export function timeWished(
 ): Pick<Wish, "at" | "isExact"> {
   // Remove the punctuation that follows a time in the commands' output, and may have been copied with it.
   const text = given.trim().replace(/(?<=Z)[:,;]$/, "");
-  // If the text matches an existing backup to the millisecond, it was copied without its Z. A local time would not
-  // match by chance.
+  // A time without the final `Z` would be read as local time. But if, read as UTC, it matches an existing backup to the
+  // millisecond, it was copied from a command's output and has lost its `Z`. A local time would hardly match by chance.
   const copied = text.replace(PRINTED, "$1T$2-$3-$4Z");
   const named = timeOf(listed.includes(copied) ? copied : text.replace(/\.json$/, ""));
   if (named !== undefined) return { at: named, isExact: true };

@@ -18,8 +18,9 @@ export interface TokenFate extends RestoredToken {
 
 /**
  * Decides which of the backup's tokens the restored cluster revokes, and lists them all on stderr, also with `--json`.
- * `keep` has the names or ids from `--keep-tokens`. A member that rejoins its running cluster has no tokens of the
- * backup.
+ * The backup cannot know which tokens were revoked after it was taken, so only the tokens of links and those in `keep`
+ * stay valid. `keep` has the names or ids from `--keep-tokens`, or `all`. A member that is restored into its running
+ * cluster starts empty, and so brings no tokens back.
  */
 export async function settleTokens(
   cli: Cli,

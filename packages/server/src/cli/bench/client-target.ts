@@ -3,8 +3,9 @@ import { bytes, KvorumError, resolvers, type Kvorum } from "@kvorum/client";
 import type { Target } from "./load.js";
 
 /**
- * Adapts a bucket to the load generator. A read counts as finished when its siblings are decoded and the value's bytes
- * are copied.
+ * Adapts a bucket of the client to the benchmark's load generator. A read's measured time includes the client's
+ * decoding of the value. A read fails unless it finds a value of `valueBytes` bytes, the size that the benchmark
+ * writes.
  */
 export function clientTarget(kv: Kvorum, bucket: string, valueBytes: number, isConsistent = false): Target {
   const codec = bytes();

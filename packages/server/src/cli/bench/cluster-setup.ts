@@ -8,8 +8,8 @@ import { messageOf } from "../../terminal/exit.js";
 import { HttpClient, type HttpClientOptions } from "../../rest-client/http-client.js";
 
 /**
- * The bucket that the benchmark may configure. Any other bucket contains a user's data, so its settings are not
- * changed.
+ * The default bucket of `kvorum bench`, and the only one that it sets to last-write-wins. Any other bucket may contain
+ * a user's data, whose concurrent versions that setting would discard.
  */
 export const BENCH_BUCKET = "bench";
 
@@ -48,9 +48,9 @@ export async function discover(url: string, credentials: Credentials = {}): Prom
 }
 
 /**
- * Returns how the bucket handles conflicts. The benchmark's own bucket is first set to last-write-wins, and this
- * function waits until every member knows that: YCSB overwrites values without reading them, and each such write would
- * otherwise add a sibling.
+ * Returns how the bucket handles conflicts. The benchmark's own bucket, unless it is strongly consistent, is first set
+ * to last-write-wins, and this function waits until the members at all `urls` know that: the benchmark's updates
+ * overwrite values without reading them, and each such write would otherwise add a sibling.
  * @throws SetupError
  */
 export async function prepareBucket(

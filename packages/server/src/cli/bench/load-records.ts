@@ -1,4 +1,4 @@
-/** Writes the records of a run before it begins. */
+/** Writes the records that a benchmark reads and updates, before its measurement begins. */
 import { setTimeout as pause } from "node:timers/promises";
 import { KvorumError, ValidationError } from "@kvorum/client/internal";
 import { ERROR_PAUSE_MS, type Target } from "./load.js";
@@ -7,8 +7,8 @@ import { recordKey, type ValueSource } from "./workloads.js";
 const LOAD_ATTEMPTS = 10;
 
 /**
- * Writes records 0 to `records` - 1. A write that fails is retried for some seconds; if it still fails, the promise is
- * rejected.
+ * Fills the benchmark's bucket with records 0 to `records` - 1. A write whose error may be temporary is retried, with
+ * pauses of about ten seconds in all. If a write fails in the end, the promise is rejected.
  */
 export async function loadRecords(
   target: Target,

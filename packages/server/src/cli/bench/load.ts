@@ -26,11 +26,14 @@ export interface LoadOptions {
   readonly workload: Pick<Workload, "nextOp" | "nextKey">;
   readonly values: ValueSource;
   /**
-   * The number of operations in flight. In an open loop this is the maximum: further operations start late, and their
-   * waiting time counts as latency.
+   * The number of operations in flight. With a fixed `rate` (an open loop) this is the maximum: further operations
+   * start late, and their waiting time counts as latency.
    */
   readonly concurrency: number;
-  /** The target rate of an open loop, in ops/s. Undefined for a closed loop. */
+  /**
+   * The rate in ops/s at which operations are due, however slow the responses are (an open loop). If it is undefined,
+   * each caller sends its next operation when its last one has ended (a closed loop).
+   */
   readonly rate?: number | undefined;
   /**
    * How long to run at full load before the measurement begins, so that connections, caches and compiled code are warm.
@@ -47,15 +50,18 @@ export interface LoadResult {
   readonly read: LatencySummary;
   readonly update: LatencySummary;
   readonly modify: LatencySummary;
-  /** The number of failed operations by error code. Their latencies are not recorded. */
+  /** The number of operations that failed after the warm-up, by error code. Their latencies are not recorded. */
   readonly errors: Readonly<Record<string, number>>;
-  /** The message of the first failure, which says more than its code. */
+  /**
+   * The message of the first failure, which says more than its code. That failure may be from the warm-up. Null if
+   * nothing failed.
+   */
   readonly firstError: string | null;
 }
 
 /**
- * How long a caller pauses after a failure. Without a pause, the callers of an unreachable cluster would keep the event
- * loop busy, and no timer or socket would be served.
+ * How long each of the benchmark's concurrent callers pauses after a failure. Without a pause, the callers of an
+ * unreachable cluster would keep the event loop busy, and no timer or socket would be served.
  */
 export const ERROR_PAUSE_MS = 10;
 
@@ -85,7 +91,11 @@ class Run {
     this.end = this.#countFrom + options.durationMs;
   }
 
-  /** Sends one operation. Its latency is measured from `dueAt`. */
+  /**
+   * Sends one operation of the benchmark. Its latency is measured from `dueAt`, the time at which it should have
+   * started, so that a late start counts too. It is recorded only if the operation succeeds between the end of the
+   * warm-up and the end of the run.
+   */
   async operate(dueAt: number): Promise<void> {
     const { target, workload, values } = this.#options;
     const op = workload.nextOp();
@@ -120,7 +130,10 @@ async function closedLoop(run: Run, { concurrency }: LoadOptions): Promise<void>
   await Promise.all(Array.from({ length: concurrency }, caller));
 }
 
-/** Runs an open loop: each caller takes the next operation of the schedule, and waits until it is due. */
+/**
+ * Runs an open loop, in which operations are due at a fixed `rate` per second, however slow the responses are. Each of
+ * the concurrent callers takes the next operation of that schedule, and waits until it is due.
+ */
 async function openLoop(run: Run, { concurrency }: LoadOptions, rate: number): Promise<void> {
   const start = performance.now();
   let taken = 0;
@@ -129,7 +142,7 @@ async function openLoop(run: Run, { concurrency }: LoadOptions, rate: number): P
       const dueAt = start + (taken++ * 1000) / rate;
       if (dueAt >= run.end) return;
       const earlyMs = dueAt - performance.now();
-      // Timers are accurate to a millisecond, so an operation that is due sooner starts now.
+      // Timers are accurate to a millisecond, so an operation that is due in less than a millisecond starts now.
       if (earlyMs >= 1) await pause(earlyMs);
       await run.operate(Math.min(dueAt, performance.now()));
     }

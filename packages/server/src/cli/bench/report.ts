@@ -9,8 +9,8 @@ export interface BenchReport extends LoadResult {
   readonly workload: WorkloadName;
   readonly bucket: string;
   /**
-   * How the bucket handles conflicts. Null if only peer addresses were given, because the peer protocol does not report
-   * that setting.
+   * How the bucket handles conflicts. Null for a strongly consistent bucket, which has none. Also null if only peer
+   * addresses (`--seeds`) were given, because the peer protocol does not report that setting.
    */
   readonly conflicts: BucketConflicts | null;
   /** Set only for a strongly consistent bucket. */

@@ -35,11 +35,17 @@ export interface BenchOptions {
   /** The token and the TLS settings with which to connect to the cluster. */
   readonly credentials?: Credentials;
   readonly bucket?: string;
-  /** Makes the bucket strongly consistent. A bucket that already is one is measured as such without this option. */
+  /**
+   * Benchmarks a strongly consistent bucket, and creates it if necessary. An existing strongly consistent bucket is
+   * recognized without this option.
+   */
   readonly consistent?: boolean;
   /** Whether to write the records first. Set it to false if they exist from an earlier run. */
   readonly load?: boolean;
-  /** Runs with the same seed use the same keys in the same order. */
+  /**
+   * The seed of the random generator. Runs with the same seed and the same number of records draw the same sequence of
+   * keys.
+   */
   readonly seed?: number;
   /** Print one JSON document instead of a table. */
   readonly json?: boolean;

@@ -14,7 +14,7 @@ export type Op = "read" | "update" | "modify";
 
 interface Mix {
   readonly reads: number;
-  /** The kind of the operations that are not reads. */
+  /** How the workload writes: `update` overwrites a value without reading it, and `modify` reads it first. */
   readonly writes: "update" | "modify";
 }
 

@@ -10,13 +10,19 @@ import type { Rng } from "@kvorum/core";
 
 const THETA = 0.99;
 const ITEMS = 10_000_000_000;
-/** The sum of 1/i^0.99 for i from 1 to ITEMS. It is a constant, as in YCSB, because computing it takes minutes. */
+/**
+ * The normalizing constant of the Zipfian distribution: the sum of 1/i^0.99 for i from 1 to `ITEMS`. It is precomputed,
+ * as in the YCSB benchmark, because computing it takes minutes.
+ */
 const ZETA_ITEMS = 26.46902820178302;
 const ZETA_TWO = 1 + 0.5 ** THETA;
 const ALPHA = 1 / (1 - THETA);
 const ETA = (1 - (2 / ITEMS) ** (1 - THETA)) / (1 - ZETA_TWO / ZETA_ITEMS);
 
-/** A rank from 0 (the most popular) to ten billion, for `u` uniform in [0, 1). */
+/**
+ * Turns `u`, a uniform random number in [0, 1), into an item's rank by popularity, with a Zipfian distribution. Ranks
+ * go from 0 (the most popular) to ten billion.
+ */
 export function zipfianRank(u: number): number {
   const scaled = u * ZETA_ITEMS;
   if (scaled < 1) return 0;

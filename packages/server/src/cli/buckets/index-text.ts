@@ -25,7 +25,8 @@ export function indexChanges(isLocal: boolean): (text: string, earlier?: readonl
 
 /** The JSON Merge Patch of a bucket's indexes that makes these changes. */
 export function indexesPatch(changes: readonly IndexChange[]): object {
-  // Removals come first, so that one command can replace a local index by a global one of the same name.
+  // Removals come first, so that if one command both removes and sets an index of the same name, the setting wins. That
+  // is how a local index is replaced by a global one.
   const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
   return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
 }

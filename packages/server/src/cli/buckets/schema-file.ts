@@ -32,8 +32,8 @@ export async function schemaIn(file: string): Promise<JsonSchema | null> {
 }
 
 /**
- * The dry run: checks each key's merged value against the schema, or its siblings if they do not merge, and prints the
- * mismatches.
+ * `kvorum bucket --schema FILE --dry-run`: checks each key's merged value against a JSON Schema that is not set yet, or
+ * each of its siblings if they do not merge, and prints the mismatches. It changes nothing.
  */
 export async function trySchema(
   cli: Cli,

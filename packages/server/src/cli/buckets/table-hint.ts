@@ -1,4 +1,4 @@
-/** Tells a user who has given a table's name to a command that takes a bucket. */
+/** Prints a hint if the user has given the name of a DynamoDB table to a command that takes a bucket. */
 import { notOrderedText } from "@kvorum/core/checks";
 import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
@@ -6,13 +6,17 @@ import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
 import { bucketOfTable } from "../../rest-client/table-names.js";
 import { tellIfUnknown, withBucketHint } from "./unknown-bucket.js";
 
-/** How a command's work has ended. `missed` means that it has succeeded, but found no value. */
+/**
+ * How a command's work has ended. `missed` means that it has succeeded, but found no value, as when a missing key is
+ * deleted. The command then exits with 0, but checks whether the bucket's name may be a mistake.
+ */
 export type Outcome = ExitCode | "missed" | void;
 
 /**
- * Runs a command about one key, and prints a hint if its bucket's name is also that of a table. It is only a hint,
- * because the user may mean the bucket. At a terminal the lookup runs concurrently with the work. In a script it is
- * made only if the key was not found or the request was invalid, so that a successful command costs no extra request.
+ * Runs a command about one key, and prints a hint if its bucket's name is also that of a DynamoDB table. It is only a
+ * hint, because the user may mean the bucket. At a terminal the lookup of the table runs concurrently with the work. In
+ * a script it is made only if the key was not found or the request was invalid, so that a successful command costs no
+ * extra request.
  */
 export async function hintingAtTable(
   cli: Cli,
@@ -32,7 +36,8 @@ export async function hintingAtTable(
   const end = await work().catch(async (error: unknown) => {
     if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0)) throw error;
     if (!(await hint())) throw error.problem.status === 404 ? await withBucketHint(api, name, error) : error;
-    // Replace the node's advice to make the bucket ordered, which would not lead to the table's items.
+    // The user probably meant the DynamoDB table of this name. So replace the node's advice to make the bucket ordered,
+    // which would not lead to the table's items.
     const detail = error.problem.detail.replace(
       notOrderedText(name),
       `the bucket ${name} is not ordered, so it takes no --sort`,

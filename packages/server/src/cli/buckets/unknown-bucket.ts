@@ -14,15 +14,16 @@ interface BucketList {
 }
 
 /**
- * The request for the list of buckets has a short timeout, because a hint is not worth a long wait for a member that
- * hangs.
+ * The request for the list of buckets, which serves only to print a hint about a mistyped bucket name. It has a short
+ * timeout, because such a hint is not worth a long wait for a member that hangs.
  */
 const LIST_PATH = "/v1/buckets?timeout=500";
 
 /**
- * The hint for an unknown bucket. Undefined if the bucket has keys or settings, or if that cannot be ruled out. With
- * `needsSimilar`, there is a hint only if another bucket has a similar name: that is for commands that create a bucket,
- * where a new name is no mistake in itself.
+ * The hint that a bucket's name may be mistyped. Buckets need not be created, so a wrong name would otherwise look like
+ * an empty bucket. Undefined if the bucket has keys or settings, or if that cannot be ruled out. With `needsSimilar`,
+ * there is a hint only if another bucket has a similar name: that is for commands that create a bucket, where a new
+ * name is no mistake in itself.
  */
 export async function unknownBucketText(
   api: KvorumApi,
@@ -48,7 +49,10 @@ export async function tellIfUnknown(cli: Cli, api: KvorumApi, bucket: string, ne
   if (text !== undefined) cli.say(text);
 }
 
-/** Returns the error, with the hint about an unknown bucket appended if that may be its cause. */
+/**
+ * Returns the error of a command. If it is "not found" or "bad request", and the bucket has neither keys nor settings,
+ * a hint is appended that the bucket's name may be mistyped.
+ */
 export async function withBucketHint(api: KvorumApi, bucket: string, error: unknown): Promise<unknown> {
   if (!(error instanceof CliError) || (error.exit !== exitCodes.notFound && error.problem.status !== 400)) return error;
   const text = await unknownBucketText(api, bucket);
@@ -56,7 +60,10 @@ export async function withBucketHint(api: KvorumApi, bucket: string, error: unkn
   return new CliError(error.exit, { ...error.problem, detail: `${error.problem.detail} (${text})` });
 }
 
-/** Like `cli.client`, for a command that reads a bucket: it adds the hint if that bucket is unknown. */
+/**
+ * Runs `work` against the cluster like `cli.client`, for a command that reads a bucket. If that bucket has neither keys
+ * nor settings, it also tells the user that the name may be mistyped.
+ */
 export function readingBucket(
   cli: Cli,
   options: ClientOptions,

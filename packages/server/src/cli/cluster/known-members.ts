@@ -7,7 +7,10 @@ import { dirname, join } from "node:path";
 import type { ClusterView } from "@kvorum/core";
 import type { Io } from "../../terminal/io.js";
 
-/** The members' URLs by cluster id. The cluster that was recorded last is at the end. */
+/**
+ * The members' URLs by cluster id, as they are remembered in a file so that commands can fail over. The cluster that
+ * was recorded last is at the end, and the first ones are dropped when there are too many.
+ */
 type Known = Readonly<Record<string, readonly string[]>>;
 
 const CLUSTERS_MAX = 20;
@@ -17,7 +20,10 @@ export interface KnownCluster {
   readonly urls: readonly string[];
 }
 
-/** The remembered cluster that has a member at `url`. Undefined if no command has seen that member. */
+/**
+ * Looks up the cluster that has a member at `url`, in the file where commands such as `kvorum status` record the
+ * members. A command fails over to the other URLs if that member is down. Undefined if the file does not list `url`.
+ */
 export function clusterOf(env: Io["env"], url: string): KnownCluster | undefined {
   const found = Object.entries(readKnown(env)).find(([, urls]) => urls.includes(url));
   return found && { cluster: found[0], urls: found[1] };
@@ -32,7 +38,10 @@ export function memberUrls(url: string, { members }: ClusterView): string[] {
   return members.flatMap(({ http }) => (http === "" ? [] : [`${scheme}://${http}`]));
 }
 
-/** Records the members of the cluster that was reached at `url`. */
+/**
+ * Records the members of the cluster that was reached at `url` in a file, so that later commands can fail over to them.
+ * Nothing is recorded if `url` is not a member's own address, as with a proxy.
+ */
 export function rememberMembers(env: Io["env"], url: string, view: ClusterView): void {
   const path = pathFor(env);
   if (path === undefined) return;
@@ -40,8 +49,8 @@ export function rememberMembers(env: Io["env"], url: string, view: ClusterView):
   const urls = memberUrls(url, view);
   const known = readKnown(env);
   if (!urls.includes(url) || known[cluster]?.join() === urls.join()) return;
-  // Forget any other cluster that had one of these addresses: an address belongs to one cluster at a time, so that one
-  // has ended.
+  // Forget any other cluster that had one of these addresses: an address belongs to one cluster at a time, so the
+  // cluster that had it before is taken to have ended.
   const others = Object.entries(known).filter(
     ([id, old]) => id !== cluster && !old.some((each) => urls.includes(each)),
   );
@@ -56,13 +65,18 @@ export function rememberMembers(env: Io["env"], url: string, view: ClusterView):
   }
 }
 
-/** The path of the file. Undefined if the user has no home directory. */
+/**
+ * The path of the file in which the members of known clusters are remembered for failover. Undefined if neither
+ * `XDG_STATE_HOME` nor `HOME` is set.
+ */
 function pathFor(env: Io["env"]): string | undefined {
   const state = env["XDG_STATE_HOME"] || (env["HOME"] && join(env["HOME"], ".local", "state"));
   return state ? join(state, "kvorum", "members.json") : undefined;
 }
 
-/** Reads the remembered clusters. A missing or damaged file counts as empty. */
+/**
+ * Reads the members' URLs that earlier commands have recorded for failover. A missing or damaged file counts as empty.
+ */
 function readKnown(env: Io["env"]): Known {
   const path = pathFor(env);
   try {

@@ -145,8 +145,9 @@ async function revoke(cli: Cli, name: string, options: ClientOptions): Promise<v
 
 async function joinToken(cli: Cli, name: string | undefined, options: TokenOptions): Promise<void> {
   if (name === undefined) {
-    // No cluster is needed for this token: the node that bootstraps a cluster accepts the join token that it was
-    // started with.
+    // Without a node's name, the token is for the nodes that bootstrap a new cluster together. It is generated here,
+    // with no request to a cluster, because the node that bootstraps one accepts the join token that it was started
+    // with.
     await cli.print(`kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}\n`);
     return cli.say("start all nodes of the new cluster with --auth and this --join-token; it is valid for an hour");
   }

@@ -204,14 +204,14 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
   const { refuseExisting } = await import("../../storage/offline/log-folder.js");
   let report: BackupReport | undefined;
   await cli.client(ofOneNode(cli, options), async (api) => {
-    // Check the target first, so that the node takes no snapshot in vain.
+    // Check first that nothing exists at `--to` yet, so that the node takes no snapshot in vain.
     await refuseExisting(resolve(options.to));
     const body = await api.backup();
     try {
       report = await receiveBackup(body, options.to);
     } catch (error) {
-      // A failure to write the destination also ends the download's stream. It is rethrown as it is, so that it is not
-      // blamed on the node.
+      // A failure to write the local files also ends the download's stream with an error. Such a failure is rethrown
+      // unchanged, so that it is not blamed on the node.
       if (error instanceof UnwritableError || (!(error instanceof BrokenBackupError) && !body.errored)) throw error;
       const detail = `the backup from ${api.http.url} failed, and nothing was saved: ${messageOf(error)}`;
       throw failedError("broken-backup", "The backup is incomplete", detail);
@@ -222,8 +222,8 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
 
 async function restore(cli: Cli, folder: string | undefined, options: RestoreOptions): Promise<void> {
   const { data, from, member, at, cluster, key, newCluster, rehearse, json } = options;
-  // `history` and other commands print a space between date and time. If such a time is pasted unquoted, the shell
-  // splits it, and its second half arrives as `folder`. Join the two again.
+  // `history` and other commands print a space between date and time. If such a time is pasted unquoted after `--at`,
+  // the shell splits it, and its second half arrives as `folder`. Join the two again.
   if (/^\d{4}-\d\d-\d\d \d\d:\d\d\S*$/.test(`${at} ${folder}`) && from !== undefined)
     return await restore(cli, undefined, { ...options, at: `${at} ${folder}` });
   if ((folder === undefined) === (from === undefined)) {

@@ -124,7 +124,8 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     )
     .action((bucket: string, options: BucketOptions) =>
       cli.client(options, async (api) => {
-        // `--consistent` and `--ordered` explicitly create a bucket, which may have the same name as a table.
+        // Refuse a name that only a DynamoDB table has, because the user probably means that table. `--consistent` and
+        // `--ordered` are exempt: they explicitly create a bucket, which may have the same name as a table.
         if ((options.consistent ?? options.ordered) !== true) await refuseTable(api, bucket);
         const { merge, index, localIndex, schema } = options;
         const isChange =
@@ -142,8 +143,8 @@ export function addBucketCommands(program: Command, cli: Cli): void {
 }
 
 /**
- * Warns that changing a bucket to last-write-wins discards its concurrent versions. At a terminal, it also asks for
- * confirmation.
+ * If keys of the bucket have concurrent versions, warns that changing it to last-write-wins discards all but the
+ * newest. At a terminal, and without `--json`, it then also asks for confirmation.
  */
 async function warnOfSiblings(cli: Cli, api: KvorumApi, bucket: string, { json }: BucketOptions): Promise<void> {
   // Errors are ignored, because a token that may configure the bucket may lack the permission to list it.
@@ -203,8 +204,8 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
   if (merge === undefined && named.length === 0)
     return await (Object.keys(plain).length > 0 ? api.setBucket(bucket, plain) : api.bucket(bucket));
   const before = await api.bucket(bucket);
-  // Send a patch with only what the command names, so that a rule or an index that another client has added since that
-  // read stays.
+  // Send a patch with only the settings that the command names, instead of a changed copy of `before`. So a merge rule
+  // or an index that another client has added in the meantime is kept.
   const after = await api.patchBucket(bucket, {
     ...plain,
     ...(merge !== undefined && { merge: Object.fromEntries(merge.map(([path, rule]) => [path, rule ?? null])) }),

@@ -19,13 +19,17 @@ export async function importTable(
   input: string,
   { json, encoding }: { readonly json?: boolean | undefined; readonly encoding?: string | undefined },
 ): Promise<ExitCode> {
-  // An empty batch fails if the table does not exist, before any input is read.
+  // Send an empty batch first. It fails if the table does not exist, so that error is reported before any input is
+  // read.
   await store.put([]);
   const started = performance.now();
   const bar = progressBar(cli.io.stderr, 0);
   const failed: Pick<Rejected, "where" | "reason">[] = [];
   let stored = 0;
-  /** The number of items in the request that is running. If it fails, some of them may be stored nevertheless. */
+  /**
+   * The number of items in the request that is running. If the request fails, some of them may be stored nevertheless,
+   * which the error message then says.
+   */
   let unsure = 0;
   const put = async (file: string, items: readonly InputItem[]): Promise<void> => {
     const sent = items.filter(({ problem }) => problem === undefined);

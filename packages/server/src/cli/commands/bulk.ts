@@ -46,9 +46,14 @@ interface ExportCommandOptions extends BulkOptions {
   readonly text?: boolean;
 }
 
-/** How much of a file is read or written at once. */
+/**
+ * How many bytes an import reads from a file at once, and about how much output an export collects before it writes.
+ */
 const CHUNK_BYTES = 256 * 1024;
-/** The number of HTTP connections. It matches the default concurrency of an import over HTTP. */
+/**
+ * The number of HTTP connections of an import or export without `--concurrency`. It matches the number of keys that
+ * they process in parallel if they cannot use the peer protocol.
+ */
 const HTTP_CONNECTIONS = 32;
 
 export function addBulkCommands(program: Command, cli: Cli): void {
@@ -159,7 +164,10 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     });
 }
 
-/** The options that apply only to buckets, and not to tables. */
+/**
+ * The options of `import` and `export` that apply only to buckets, and not to DynamoDB tables. If the user gives one of
+ * them, the name is taken for that of a bucket.
+ */
 const OF_BUCKETS = {
   import: ["key", "sort", "numeric", "decimal", "boolean", "settings", "blind", "allowTooLarge", "concurrency"],
   export: ["prefix", "siblings", "settings", "text", "concurrency"],
@@ -173,8 +181,8 @@ function tableOption(use: "import" | "export", effect: string): Option {
 }
 
 /**
- * Decides whether `name` means a table. If so, it runs `work` and returns true; otherwise the caller treats it as a
- * bucket.
+ * Decides whether `name` means a DynamoDB table. If so, it runs `work` and returns true; otherwise the caller treats
+ * the name as that of a bucket.
  */
 async function asTable(
   cli: Cli,
@@ -198,7 +206,10 @@ async function asTable(
 
 interface Source {
   readonly items: ImportSource;
-  /** The total of all items' progress, for the progress bar; 0 if unknown. */
+  /**
+   * The size of the whole input, at which the progress bar is full: bytes for a file of records, and the number of
+   * files for `--dir`. Each item's `progress` is in the same unit. It is 0 if the size is unknown, as for stdin.
+   */
   readonly total: number;
   /** Closes the input, which would otherwise keep the process alive. */
   readonly close?: () => void;
@@ -217,8 +228,8 @@ function encodingName(name: string): string {
 }
 
 /**
- * Opens a file of records, or stdin. It reads the first piece before the import begins, so that an input in the wrong
- * format ends the command with a single message.
+ * Opens a file of records, or stdin. It parses the first batch of records before the import begins, so that an input in
+ * the wrong format ends the command with a single message.
  */
 async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
   const { readChecked, readTwice } = await import("../../import-export/input/read-twice.js");
@@ -254,7 +265,8 @@ async function recordSource(cli: Cli, file: string, options: ImportCommandOption
 }
 
 /**
- * Lists all files first, so that the progress bar knows how many there are. The list is small compared with the files.
+ * The input of `import --dir`, in which each file becomes one key. All files are listed before the import begins, so
+ * that the progress bar knows how many there are. Their contents are read only later.
  */
 async function folderSource(folder: string): Promise<Source> {
   return await readable(folder, async () => {
@@ -342,7 +354,10 @@ function tellWithoutHistory(cli: Cli, { withoutHistory }: BulkStore, why: string
     );
 }
 
-/** Lists each item by name, because a number alone would not say which ones are missing. */
+/**
+ * Prints a line for each record or file that an import has not stored, with its key or position and the reason, because
+ * a count alone would not say which ones are missing.
+ */
 function tellEach(cli: Cli, what: string, rejected: readonly Rejected[]): void {
   for (const { where, reason } of rejected) cli.say(`${what}: ${keyLine(where)}: ${printable(reason)}`);
 }

@@ -134,7 +134,8 @@ function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {
 }
 
 function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): string {
-  // The column `note` comes last, so that scripts find the other columns in their usual places.
+  // The column `note` comes last, because it is shown only if a member is slow. So scripts always find the other
+  // columns in the same places.
   const hasNotes = members.some(({ slow }) => slow === true);
   const rows = members.map((member) => [
     printable(member.name),

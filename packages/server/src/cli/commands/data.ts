@@ -234,8 +234,9 @@ async function deleteValue(
   options: DeleteOptions,
 ): Promise<Outcome> {
   const { json = false, context, ifVersion, purge } = options;
-  // The existence check serves only the message, because the response to a DELETE does not say whether there was a
-  // value.
+  // Check whether the key has a value, but only to choose between the messages "deleted" and "the key had no value".
+  // The response to a DELETE does not tell. The check is skipped with `--json`, and if the user has given a context or
+  // a version.
   const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key, options.timeout));
   const stored = await written(options, ifVersion !== undefined, (each) =>
     api.delete(bucket, key, { ...each, context, purge }),
@@ -249,7 +250,8 @@ async function deleteValue(
 
 /**
  * Sends a write with the command's options. `needsKey` gives it an idempotency key, for a write that cannot simply be
- * repeated: it would increment twice, or its condition would fail because of its own first attempt.
+ * repeated: it would increment twice, or its condition would fail because of its own first attempt. A key from
+ * `--idempotency-key` is sent in any case.
  */
 function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteOptions) => Promise<T>): Promise<T> {
   const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl, document: options.document };
@@ -257,7 +259,10 @@ function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteO
   return withOwnKey(options, (named) => send({ ...each, ...named }));
 }
 
-/** Sends a write that must not take effect twice. If its outcome is unknown, the error tells the idempotency key with which to repeat it. */
+/**
+ * Sends a write that must not take effect twice, with the user's idempotency key or else a random one. If the write
+ * fails but may have taken effect, and a retry can settle that, the error tells the user with which key to repeat it.
+ */
 export async function withOwnKey<T>(
   { idempotencyKey: given }: { readonly idempotencyKey?: string },
   send: (named: { readonly idempotencyKey: string; readonly attempt?: number }) => Promise<T>,
@@ -268,7 +273,8 @@ export async function withOwnKey<T>(
     return await send({ idempotencyKey, ...(given === undefined && { attempt: 1 }) });
   } catch (error) {
     if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
-    // For `outcome-unknown`, give no such advice, because no retry can determine the outcome.
+    // The error `outcome-unknown` means that not even a retry can determine the outcome. So it gets no advice to run
+    // the command again.
     if (error.problem.type === "urn:kvorum:outcome-unknown") throw error;
     const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
     const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
@@ -277,8 +283,9 @@ export async function withOwnKey<T>(
 }
 
 /**
- * Reports a write: as JSON on stdout with `--json`, otherwise in words on stderr. It also says if concurrent versions
- * (siblings) remain. `own` is the number of the remaining versions that are this write's own: 1, or 0 after a delete.
+ * Reports a write: as JSON on stdout with `--json`, otherwise in words on stderr. The words also say if concurrent
+ * versions (siblings) remain, except after a write of a document. `own` is the number of the remaining versions that
+ * are this write's own: 1, or 0 after a delete.
  */
 export async function told(
   cli: Cli,

@@ -98,8 +98,8 @@ class PrefixDelete {
     } finally {
       progress.end();
     }
-    // Also erase the history of the whole prefix. Keys that were deleted earlier are not listed, but may still have a
-    // history.
+    // With `--purge`, also erase the history (the retained overwritten or discarded values) of the whole prefix. The
+    // loop above misses keys that were deleted earlier, because they are not listed, but they may still have a history.
     if (options.purge) await api.delete(bucket, { key: prefix }, { ...writing, purge: "prefix" });
     return deleted;
   }

@@ -47,12 +47,15 @@ interface DevFlags extends Omit<DevOptions, "nodes"> {
 
 const NODES_DEFAULT = 3;
 const NODES_MAX = 99;
-/** How long a node may take to stop after SIGTERM, before it is killed. By then all acknowledged writes are on disk. */
+/**
+ * How long `kvorum dev` waits for its nodes to stop after SIGTERM, before it kills them. That loses no acknowledged
+ * write, because those are on disk already.
+ */
 const STOP_GRACE_MS = 15_000;
 const SLOW_START_MS = 10_000;
 /**
- * How long to wait until the nodes form one cluster. They may never do so, if the data directory belongs to a cluster
- * that had more `--nodes`.
+ * How long `kvorum dev` waits for its started nodes to serve as one cluster, before it prints a warning and reports
+ * `ready` anyway. They may never do so, if their cluster has further members that are not running.
  */
 const SERVING_PATIENCE_MS = 15_000;
 /**
@@ -64,7 +67,8 @@ const FOUNDED = "dev.json";
 const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
 /**
- * `dev` declares encryption and backups as provided, so that table definitions written for production apply unchanged.
+ * The flag with which `kvorum dev` makes its nodes accept DynamoDB table definitions that ask for encryption or
+ * point-in-time recovery, although it provides neither. So definitions written for production apply unchanged.
  */
 const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
 const ALL_PROVIDED_NOTE = "DynamoDB tables accept encryption and recovery settings, which have no effect here";
@@ -111,8 +115,8 @@ export function addDevCommand(program: Command, cli: Cli): void {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
-    // Check that the budgets of all nodes together fit into memory, which no single node can know. A malformed size is
-    // left for the nodes to refuse.
+    // `--memory` is the budget of each node. Warn if all budgets together do not fit into the machine's memory, which
+    // no single node can know. A malformed size is left for the nodes to refuse.
     const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
     const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
     if (shortage !== undefined) cli.say(shortage);
@@ -236,8 +240,8 @@ export function plansOf(
 }
 
 /**
- * The command and environment that start each node. Variables that are meant for a single node, such as KVORUM_NAME,
- * are removed, because all nodes would get the same value.
+ * The command and environment that start each node. Variables that are meant for a single node, such as `KVORUM_NAME`
+ * and `KVORUM_CONFIG`, are removed, because all nodes would get the same value.
  */
 function startCommand(cli: Cli, handed: readonly string[], nodes: number): ChildNodeProcess {
   const env = Object.fromEntries(Object.entries(cli.io.env).filter(([name]) => !ownVariables.includes(name)));
@@ -246,7 +250,8 @@ function startCommand(cli: Cli, handed: readonly string[], nodes: number): Child
   // whole log.
   if (!handed.includes("--log-format") && !env["KVORUM_LOG_FORMAT"]) env["KVORUM_LOG_LEVEL"] ||= "warn";
   if (!env["KVORUM_MEMORY"]?.trim()) env["KVORUM_MEMORY"] = String(defaultMemory(availableMemory(), nodes));
-  // A common join token. The nodes use it only if they bootstrap a cluster that requires tokens.
+  // All nodes get the same new join token, with which the others authenticate when they join the first. It matters only
+  // if they bootstrap a cluster that requires tokens.
   env["KVORUM_JOIN_TOKEN"] = `kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}`;
   const [command, ...args] = cli.services.startCommand;
   return { command, args: [...args, "--exit-with-parent"], env };
@@ -256,11 +261,14 @@ interface Watching {
   readonly data: string;
   readonly stop: StopRequest;
   /**
-   * The arguments with which the user can restart each node. They all have seeds, so that a node with an empty data
-   * directory joins the others instead of bootstrapping a cluster.
+   * The arguments with which the user can restart each node. Each node has the others as seeds, so that a node with an
+   * empty data directory joins the others instead of bootstrapping a cluster.
    */
   readonly again: readonly ChildNodePlan[];
-  /** Whether `dev` has added {@link ALL_PROVIDED} by itself. */
+  /**
+   * Whether `dev` by itself has told the nodes to accept DynamoDB's encryption and recovery settings
+   * ({@link ALL_PROVIDED}). It then prints a note that these have no effect.
+   */
   readonly providesAll: boolean;
 }
 
@@ -296,8 +304,9 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching):
 }
 
 /**
- * Waits until requests succeed, before `dev` prints `ready`. That may be later than the nodes' own `ready` lines,
- * because they have to find each other first.
+ * Waits until the nodes can read with a quorum, before `dev` prints `ready`. That may be later than the nodes' own
+ * `ready` lines, because they have to find each other first. If it takes too long, this prints a warning and returns
+ * anyway.
  */
 async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string): Promise<"ready"> {
   const urls = nodes.map(({ plan }) => `http://${plan.http}`);
@@ -310,8 +319,9 @@ async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string)
 }
 
 /**
- * Waits for the stop, and meanwhile reports each node that ends. The others keep running, so that the user can see how
- * the cluster copes with the loss.
+ * Waits until `kvorum dev` is told to stop, or until all its nodes have ended. Meanwhile it reports each node that
+ * ends, with the command to restart it. The others keep running, so that the user can see how the cluster copes with
+ * the loss.
  */
 async function untilStopped(
   cli: Cli,

@@ -119,14 +119,16 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
 }
 
 /**
- * The pages of a bucket that is not ordered. Unless merged documents are wanted, it lists the keys and reads each one's
- * whole envelope. Keys that were deleted in the meantime are left out.
+ * The pages of a bucket that is not ordered. Unless merged documents are wanted, it lists the keys, and then reads each
+ * one as an envelope: the JSON form with all its siblings and its causal context. Keys that were deleted in the
+ * meantime are left out.
  */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {
     if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);
-    // The user's cursors are those of an `entries` listing, while the requests here list `keys`. Both have the same
-    // order, so one kind of cursor is converted into the other.
+    // A cursor is bound to the kind of listing that issued it. The user's cursors are those of an `entries` listing
+    // (keys with values), while the requests here list only `keys`. Both have the same order, so the user's cursor is
+    // converted before the request, and the response's cursor is converted back.
     const keys = ["keys", bucket, prefix ?? ""] as const;
     const entries = ["entries", bucket, prefix ?? ""] as const;
     const bare = cursor && bareCursor(entries, cursor);

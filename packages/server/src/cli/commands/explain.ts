@@ -7,7 +7,10 @@ import { columns } from "../../terminal/table.js";
 import { refuseTable } from "../../rest-client/table-names.js";
 import { readingBucket } from "../buckets/unknown-bucket.js";
 
-/** How many characters of a digest are shown: enough to see which replicas differ. `--json` has the whole digest. */
+/**
+ * How many characters `kvorum explain` shows of a digest, the hash of a replica's state of the key: enough to see which
+ * replicas differ. `--json` has the whole digest.
+ */
 const DIGEST_LETTERS = 8;
 
 export function addExplainCommand(program: Command, cli: Cli): void {
@@ -58,8 +61,9 @@ export function versionsOf({ siblings, register }: ReplicaView): string {
 }
 
 /**
- * The findings as sentences, the most important one first. They do not call a version that a replica lacks lost,
- * because the replica may have replaced it already: only a merge of the states shows that.
+ * What `kvorum explain` concludes from the replicas' states of a key, as sentences, the most important one first. A
+ * version that a replica lacks is not reported as lost, because that replica may have replaced it by a later write:
+ * only a merge of the states shows that.
  */
 export function findings(explanation: Explanation): readonly string[] {
   return [...missingMajority(explanation), ...comparison(explanation)];
@@ -82,7 +86,8 @@ function comparison({ replicas, agree: ownersAgree }: Explanation): readonly str
   const answered = replicas.filter(hasAnswered);
   const silent = replicas.filter(({ reply }) => reply === "timeout" || reply === "error").map(silence);
   if (answered.length === 0) return ["No replica responded, so nothing is known about this key.", ...silent];
-  // The node's `agree` is also false if an owner has not responded, so compare the digests of those that have.
+  // The response's field `agree` says whether all owners have the same state, so it is also false if one has not
+  // responded. Therefore compare the digests of those that have responded, too.
   const agree = ownersAgree || new Set(answered.map(({ digest }) => digest)).size === 1;
   if (agree && answered.every(({ reply }) => reply === "not-found")) {
     return ["None of the replicas that responded has this key.", ...silent];

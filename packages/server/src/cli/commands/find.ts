@@ -59,7 +59,8 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
   const { key, equal = [], prefix, reverse, r, timeout } = options;
   const bounds = [options.start, options.end];
   const [start, end] = bounds.map((text) => (text === undefined ? text : indexValueOf(text)));
-  // Validate the query here, including `--key`, because the server would take an empty key for no key at all.
+  // Validate the query here, before it is sent. That matters for `--key`, because the server would treat an empty key
+  // as if none had been given.
   const problem =
     indexNameProblem(index) ??
     indexFilterProblem({ equal: equal.map(indexValueOf), prefix, start, end }) ??
@@ -81,13 +82,16 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
   if (options.json === true) await printItems(cli, shown, { entries: rows, cursor });
   else if (cursor !== null) cli.say(`there may be more: continue with --cursor ${cursor}`);
   if (found > 0) return;
-  // The indexes' status only serves a hint about the empty result. If it cannot be read, the search has still
-  // succeeded.
+  // Nothing was found, so warn if no document seems to have a value at one of the index's paths. The indexes' status is
+  // read only for that warning, so a failure to read it does not fail the search.
   const views = await api.indexes(bucket).catch(() => []);
   for (const view of views) if (view.name === index) warnOfPaths(cli, view);
 }
 
-/** Repeats a request that is refused as `overloaded`, which is the response while the index is being built. */
+/**
+ * Repeats a request that is refused as `overloaded`, which is the response while the index is being built. It gives up
+ * after `timeout`, or after `BUILD_WAIT_MS` if there is none.
+ */
 async function whenBuilt<T>(
   cli: Cli,
   api: KvorumApi,

@@ -84,7 +84,10 @@ function damageIn({ damagedRecords, damagedFacts, problems }: CheckReport): numb
   return damagedRecords.length + damagedFacts.length + problems.length;
 }
 
-/** Shows the progress of a migration on stderr. */
+/**
+ * Creates a log that prints each event as a line on stderr. It shows the progress of work on a data directory, such as
+ * a migration to the current format.
+ */
 export function progressOn(cli: Cli): Log {
   return (_, event, about = {}) => {
     const details = Object.entries(about).map(([name, value]) => `${name} ${String(value)}`);

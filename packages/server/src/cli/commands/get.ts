@@ -72,8 +72,9 @@ export async function getValue(
 }
 
 /**
- * `--only-context`: prints the causal context. A missing key has one too, except in a strongly consistent bucket and in
- * a local read.
+ * `get --only-context`: prints a key's causal context, for a later write. A quorum read returns a context even for a
+ * missing key, whereas a read with `--local` does not. A strongly consistent bucket has no contexts at all, and is
+ * refused.
  */
 async function getContext(
   cli: Cli,
@@ -82,8 +83,8 @@ async function getContext(
   key: ItemKey,
   read: ReadOptions,
 ): Promise<ExitCode> {
-  // Read the key as a document. That context also identifies this read, which a write of a document needs, and it works
-  // for every other write too.
+  // Read the key as a document, because that gives a context with a prefix that identifies this read. A write of a
+  // document needs the prefix, and other writes accept such a context too.
   const { context, version } = (await api.envelope(bucket, key, { ...read, document: true })).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
@@ -111,7 +112,7 @@ async function getVersion(
 
 /**
  * Prints a value's bytes unchanged, except to a terminal. There control characters are escaped, because they could
- * clear the screen or change its title.
+ * clear the screen or change its title, and binary data is not printed at all. `--raw` turns both off.
  */
 export async function printValue(cli: Cli, value: Buffer, { raw = false }: GetOptions): Promise<void> {
   if (raw || cli.io.stdout.isTTY !== true) return await cli.print(value);
@@ -137,7 +138,10 @@ async function getSibling(
   return exitCodes.done;
 }
 
-/** Prints a value's version on stderr. A causal context is long, so it is printed only at a terminal. */
+/**
+ * Prints on stderr what a later write needs in order to replace the value: its version in a strongly consistent bucket,
+ * and otherwise its causal context. A context is long, so it is printed only at a terminal.
+ */
 function tellOfValue(cli: Cli, reply: HttpReply): void {
   const { body, headers } = reply;
   const version = versionOf(reply);
@@ -161,8 +165,8 @@ async function getEnvelope(
     const isDocument = read.document === true && envelope.unmerged === undefined;
     return isOpen && !isDocument ? exitCodes.siblings : exitCodes.done;
   }
-  // A 404 answer contains either an empty envelope with a context, or a problem document. `--json` prints the same
-  // document for both.
+  // The key has no value. `--json` then prints one document that is both the node's response, with its empty list of
+  // siblings and the causal context, and a problem document of the type `not-found`.
   const detail = `${shownNames({ bucket, ...key })} has no value`;
   await cli.printJson({ ...envelope, type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   cli.say(`kvorum get: ${detail}`);

@@ -43,8 +43,8 @@ const ACTIONS_HELP =
 
 const WAIT_MS = 10 * 60_000;
 /**
- * How long `link add` waits for its response: the node tries the other site's addresses one after the other, and
- * afterwards asks its own members.
+ * How long `link add` waits for its node's response: `eachAddress` for each address in `--to`, which the node tries one
+ * after the other, plus `afterwards`, in which the node asks the members of its own cluster.
  */
 const ADD_MS = { eachAddress: 75_000, afterwards: 30_000 };
 const MERGE_WARNING =
@@ -89,8 +89,8 @@ export function addLinkCommand(program: Command, cli: Cli): void {
       }
       if (!name) throw usageError(`${action} needs the link's name, such as: kvorum link ${action} hq`);
       const run = { invite, add, wait, resync, remove }[action];
-      // The `--timeout` of `wait` limits the whole wait. Passing 0 here gives its single requests the shortest idle
-      // timeout.
+      // The `--timeout` of `wait` limits the whole wait. It must not become the timeout of each poll too. With 0 in its
+      // place, a poll gives up on a silent node shortly after the node's default request timeout.
       return cli.client(action === "wait" ? { ...options, timeout: 0 } : options, (api) =>
         run(cli, api, name, options),
       );
@@ -102,8 +102,8 @@ function items(list: string, before: readonly string[] = []): readonly string[] 
 }
 
 /**
- * Refuses options that belong to another action. Ignoring them would mislead: `add --bucket carts` would link all
- * buckets of the invitation.
+ * Refuses options that belong to another action. Ignoring them would mislead: `add --bucket carts` would replicate all
+ * buckets that the other site's `link invite` has named, and not only `carts`.
  */
 function refuseOtherOptions(command: Command, action: Action): void {
   for (const option of command.options) {
@@ -130,8 +130,8 @@ async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptio
   const link = await api.submit<LinkStatus & { readonly token: string }>("PUT", pathOf(name), order);
   if (options.json === true) return await cli.printJson(link);
   await cli.print(`${link.token}\n`);
-  // The token is repeated on stderr only at a terminal. A script keeps its stdout secret, but its stderr often goes to
-  // a log.
+  // The command that is suggested on stderr includes the real token only at a terminal. A script keeps its stdout
+  // secret, but its stderr often goes to a log.
   const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
   const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
   cli.say(

@@ -136,8 +136,9 @@ async function listConflicts(
     });
     found.push(...page.conflicts);
     ({ total, cursor } = page);
-    // Keep the highest count of unchecked keys over all pages: a key that was unchecked for an earlier page may be
-    // missing from that page.
+    // `unchecked` counts the keys with siblings of which the members do not know yet whether they merge or conflict.
+    // Keep the highest count of all pages, because a key that was unchecked when an earlier page was read may be
+    // missing from the list.
     const { others, unchecked = 0 } = page;
     if (others !== undefined) leftOut = { others, unchecked: Math.max(unchecked, leftOut.unchecked ?? 0) };
     if ("partial" in page) doubt = { partial: true };

@@ -29,7 +29,10 @@ interface LockOptions extends ClientOptions {
   readonly try?: boolean;
 }
 
-/** How long a command has to end after the lock was lost, or after a second signal, before it is killed. */
+/**
+ * How long the user's command, which runs under the lock, has to end before it is killed with SIGKILL. The time begins
+ * when the lock is lost, or when `kvorum lock` gets a second signal to stop, such as a second Ctrl-C.
+ */
 const GRACE_MS = 5_000;
 
 export function addLockCommand(program: Command, cli: Cli): void {
@@ -84,7 +87,8 @@ async function take(
   const endMs = performance.now() + wait;
   const silence = (effect = "none"): CliError =>
     failedError("unreachable", "No response", `no response from ${api.http.url} before --wait ran out`, { effect });
-  // Limit the preparation by `--wait` too, because `waitForLock` counts the time only from its first attempt on.
+  // The requests that precede the first attempt, for the members and the bucket's settings, must end with `--wait` too,
+  // after a short grace period. `waitForLock` limits only its own attempts.
   const late = setTimeout(() => stopped.abort(silence()), Math.min(wait + LOCK_GRACE_MS, 2 ** 30));
   const preparing = cli.keepToCluster(api).then(() => httpLockKeys(api, options.bucket, ended));
   const keys = await unlessAborted(preparing, stopped.signal).finally(() => clearTimeout(late));
@@ -129,8 +133,8 @@ async function hold(
 }
 
 /**
- * Runs the user's command under the lock, and stops it if the lock is lost. Resolves with its exit code, or with 128
- * plus the signal's number, as a shell does.
+ * Runs the user's command under the lock, and stops it if the lock is lost or this process is told to stop. Resolves
+ * with its exit code, or with 128 plus the signal's number, as a shell does.
  */
 async function run(
   cli: Cli,
@@ -149,20 +153,21 @@ async function run(
   });
   const killSoon = (): void => void setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref();
   void lost.then(killSoon);
-  // A second signal kills the command instead of this process. Otherwise the command would go on without the lock.
+  // A second signal to stop, such as a second Ctrl-C, would normally end this process at once, and the user's command
+  // would go on without the lock. So it kills that command instead, after a grace period.
   stop.onRepeat = killSoon;
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    // Wait for the command's descendants too: a shell ends at once, while its programs may still be finishing their
-    // work under the lock.
+    // If we have signalled the command, wait for its descendants too: a shell ends at once, while its programs may
+    // still be finishing their work under the lock.
     if (isStopped) await tree.ended();
     return (code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode;
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     const why = isMissing ? "there is no such program; to run a shell command, use -- sh -c '…'" : messageOf(error);
     const detail = `cannot run ${printable(program)}: ${why}`;
-    // These are a shell's exit codes for a program that cannot be run. With 1, a script would conclude that another
-    // holder is doing the work.
+    // These are a shell's exit codes for a program that cannot be run. The code 1 is also that of a lock that is held,
+    // so with it a script would conclude that another holder is doing the work.
     const exit = (isMissing ? 127 : 126) as ExitCode;
     throw new CliError(exit, failedError("command-failed", "The command did not start", detail).problem);
   } finally {

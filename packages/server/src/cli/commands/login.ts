@@ -10,7 +10,8 @@ import { savedToken, saveToken } from "../access/saved-tokens.js";
 
 const URL_HELP = "the HTTP address of any node (default: KVORUM_URL, or http://127.0.0.1:7400)";
 /**
- * The request with which `login` tests a token. Any request would do that changes nothing, and that all releases know.
+ * The request with which `login` tests whether the node accepts a token. Any request would do that requires a token,
+ * changes nothing, and exists in all releases.
  */
 const TRIAL_PATH = "/v1/openapi.json";
 const TRIAL_MS = 5_000;
@@ -42,7 +43,7 @@ async function login(cli: Cli, given: string | undefined, options: ClientOptions
 
 /**
  * Tests the token, and fails only if the node rejects it. A script may log in before the node runs, so any other error
- * is just a warning.
+ * gives at most a warning.
  */
 async function tryToken(cli: Cli, options: ClientOptions): Promise<void> {
   try {

@@ -57,7 +57,10 @@ export function addMemberCommands(program: Command, cli: Cli): void {
     .action((change: string, name: string, options: PlanOptions) => plan(cli, change, name, options));
 }
 
-/** Makes a member leave the cluster. `isShown` says that the caller has already printed which data that moves. */
+/**
+ * Makes a member leave the cluster. `isShown` says that the caller has already printed which data the leave will move,
+ * so that this is not printed again.
+ */
 async function leave(cli: Cli, name: string, options: LeaveOptions, isShown = false): Promise<void> {
   await cli.client(options, async (api) => {
     const isAsked = await confirmed(cli, api, "leave", name, options);
@@ -94,7 +97,10 @@ async function remove(cli: Cli, name: string, options: RemoveOptions, isShown = 
   });
 }
 
-/** At a terminal, shows which data the change would move, and asks for confirmation. A script is not asked. */
+/**
+ * At a terminal, shows which data the change would move, and asks for confirmation. Nothing is asked without a
+ * terminal, or with `--yes` or `--json`.
+ */
 async function confirmed(
   cli: Cli,
   api: KvorumApi,

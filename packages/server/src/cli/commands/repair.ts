@@ -31,8 +31,8 @@ export function addRepairCommand(program: Command, cli: Cli): void {
         const view = options.wait === true ? await watch(cli, api, begun, options.json !== true) : begun;
         if (options.json === true) await cli.printJson(view);
         else await cli.print(options.wait === true ? outcome(cli, begun, view) : beginning(view));
-        // Both reports must have reached every member: one that missed the start has compared nothing, even if it
-        // responds at the end.
+        // The repair is complete only if every member was reached both when it began (`begun`) and at the last poll
+        // (`view`). A member that missed the request to begin has compared nothing, even if it responds at the end.
         const isWhole = [...begun.members, ...view.members].every(({ reached }) => reached);
         return isWhole || options.wait !== true ? exitCodes.done : exitCodes.partial;
       }),
@@ -40,8 +40,8 @@ export function addRepairCommand(program: Command, cli: Cli): void {
 }
 
 /**
- * Polls the repair until it has ended. Members report totals since their own start, so this repair's figures are the
- * differences from `begun`.
+ * Polls the repair until it has ended. Members count repaired keys and sent bytes since their process started, so this
+ * repair's figures are the differences from `begun`, the status at its beginning.
  */
 async function watch(cli: Cli, api: KvorumApi, begun: RepairView, withBar: boolean): Promise<RepairView> {
   const bar = progressBar(cli.io.stderr, begun.total, withBar);

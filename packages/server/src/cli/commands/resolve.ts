@@ -1,6 +1,7 @@
 /**
- * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only the versions that the person has seen:
- * those that `--context` covers, or those that it shows now. Versions that are written later remain.
+ * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only
+ * the versions that the person has seen: those that `--context` covers, or those that it shows now. Versions that are
+ * written later remain.
  */
 import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
@@ -109,7 +110,8 @@ function checkOptions({ merge, prefer, value, contentType }: ResolveOptions): vo
 function refuseUnseen(cli: Cli, { table }: Name, { context, pick, value }: ResolveOptions): void {
   if (context !== undefined || (pick === undefined && value === undefined) || cli.io.stdin.isTTY === true) return;
   const way = pick === undefined ? "--value" : "--pick";
-  // For a table, the advice names `conflicts`, because `get` does not take a table's name.
+  // For an item of a DynamoDB table, the message names `kvorum conflicts` as the source of the context, because `kvorum
+  // get` does not take a table's name.
   const source = table === undefined ? "get" : `conflicts ${table.name} --json`;
   throw usageError(
     `${way} needs the --context that kvorum ${source} prints with the versions, because the key may have ` +
@@ -149,15 +151,15 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const isLate = withoutReadName(context) !== withoutReadName(envelope.context);
-  // An application may replace the versions at any moment. Sending the inbox's `state` of the versions lets the node
-  // apply the merge even then.
+  // An application may replace these siblings before our merge arrives. So fetch `state`, an opaque copy of the key's
+  // current state, and send it with the request. The node can then apply the merge even if the siblings are gone.
   const fresh = choice === "merge" && options.context === undefined ? await inbox.show(name) : undefined;
   const stored = await (choice === "merge"
     ? inbox.merge(name, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
-  // Drop `questions`: with that field, `told` would report a write of a document, and not mention the remaining
-  // siblings.
+  // Drop `questions`, the number of remaining conflicts. `told` takes that field as the sign of a document write, and
+  // would then not tell the user about the remaining siblings.
   const { questions: _, ...written } = stored;
   if (pick === "delete") await told(cli, options, "resolved: deleted", written, 0);
   else await told(cli, options, `resolved: ${shown.length} became one`, written);
@@ -165,8 +167,8 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
 }
 
 /**
- * The key's deletes that are concurrent with a value, as far as `context` covers them. They come from the conflict
- * inbox, because a plain read does not show deletes.
+ * The key's deletes that are concurrent with a value, as far as `context` covers them. They come from the API for
+ * conflicts (`/v1/conflicts`), because a plain read does not show deletes.
  */
 async function racedDeletes(inbox: InboxApi, name: Name, context: string): Promise<readonly SiblingView[]> {
   const [conflict, { shownWith }] = await Promise.all([inbox.show(name), import("../conflicts/shown.js")]);
@@ -208,7 +210,8 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
   const { shownWith } = await import("../conflicts/shown.js");
   const shown = shownWith(context, envelope);
   if (shown === undefined) throw usageError("the context is not valid: copy it exactly as kvorum get prints it");
-  // `--pick` needs all the versions that were shown. If one of them is gone, the others have new numbers.
+  // `--pick N` refers to the numbers with which an earlier command listed the versions, together with this context. If
+  // one of those versions is gone, the others may have new numbers, so the pick is refused.
   const isCertain = shown.isWhole || pick === undefined;
   if (isCertain && shown.siblings.length > 0) return shown.siblings;
   throw new CliError(exitCodes.failed, {
@@ -219,8 +222,9 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
 }
 
 /**
- * Turns the options into the user's choice, and confirms it at a terminal. `stands` means that the key has only one
- * value and nothing else was chosen, so nothing is written. A concurrent delete has the index after the last value.
+ * Turns the options into the user's choice. `--pick` and `--value` without `--context` are first confirmed at the
+ * terminal. `stands` means that nothing is written, because the key has only one value and nothing else was chosen. A
+ * concurrent delete is chosen by the index that follows that of the last value.
  */
 async function chosen(
   cli: Cli,

@@ -48,7 +48,10 @@ export function addNodeCommands(program: Command, cli: Cli): void {
   });
 }
 
-/** Adds the memory settings whose defaults depend on the machine, as they would apply to each of its nodes. */
+/**
+ * For `kvorum config`: adds the memory settings that the user has not set, with the defaults that follow from this
+ * machine's memory. With `--processes`, these are the values for each of the nodes.
+ */
 function withMemoryDefaults({ config, raw }: ResolvedConfig): ResolvedConfig["raw"] {
   const nodes = raw.has("processes") ? Number(raw.get("processes")?.value) || availableParallelism() : 1;
   const { budgetBytes, shares } = planMemory(config.memoryBytes ?? defaultMemory(availableMemory(), nodes));
@@ -114,8 +117,8 @@ async function nameIn(data: string): Promise<string | undefined> {
   try {
     return (await ownerOf(await logFolderOf(data), await createPrimitives()))?.name;
   } catch (error) {
-    // Report missing permissions now. Otherwise the start would fail with "name is missing" before it has looked at the
-    // directory.
+    // Report missing file permissions now. Otherwise the start would fail with "name is missing", which hides the real
+    // cause: the name is in the data directory, but cannot be read.
     if (error instanceof (await import("../../storage/data-folder/denied.js")).DeniedError) throw error;
     // Any other problem with the directory is reported by the start itself.
     return undefined;
@@ -144,17 +147,23 @@ async function serveInProcesses(cli: Cli, found: ResolvedConfig, stop: StopReque
   return await new Supervisor(cli, options).run();
 }
 
-/** How long a stop waits for a node that is still starting. */
+/**
+ * If the command is told to stop while its node is still starting: how long it waits for the node to finish its start
+ * and stop cleanly, before the process ends anyway.
+ */
 const START_GRACE_MS = 2000;
 
-/** Runs the node until it is told to stop or fails. @throws the error of a failed start */
+/**
+ * Runs the node until it is told to stop, has left the cluster, or fails.
+ * @throws the error with which the node has failed, during its start or later
+ */
 async function serve(cli: Cli, config: NodeConfig, stop: StopRequest): Promise<ExitCode> {
   const log = await logOf(cli, config);
   const starting = cli.services.runNode(config, log);
   const node = await Promise.race([starting, stop.requested]);
   if (node === undefined) {
-    // The node is still starting, perhaps waiting for its seeds. It has served no request yet, so nothing is lost if it
-    // does not stop in time.
+    // The node is still starting, perhaps waiting for its seeds. Wait only briefly for it to stop. Ending it abruptly
+    // loses no acknowledged write, because those are on disk.
     const stopped = starting.then((late) => late.stop());
     await Promise.race([stopped.catch(() => undefined), sleep(START_GRACE_MS, undefined, { ref: false })]);
     return exitCodes.done;

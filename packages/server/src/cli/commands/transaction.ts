@@ -54,8 +54,9 @@ async function transact(
 }
 
 /**
- * Whether the transaction failed without any effect because the replicas of its transaction record are unreachable. A
- * retry under a new idempotency key is then safe, and may place the record on replicas that are up (I553).
+ * Whether the transaction failed without any effect because too few replicas of its transaction record are reachable.
+ * That record stores whether the transaction commits, and its replicas follow from the idempotency key. So a retry
+ * under a new idempotency key is safe, and may place the record on replicas that are up (I553).
  */
 function isRecordAway(error: unknown): boolean {
   return error instanceof CliError && error.problem["effect"] === "none" && error.problem.detail.includes(AT_RECORD);

@@ -81,7 +81,8 @@ async function follow(
     const close = (): void => http.close();
     signal.addEventListener("abort", close);
     try {
-      // Learn the members again at each connection, because a watch may outlive all the members that it began with.
+      // Ask for the cluster's members again at each connection, to know where to fail over, because a watch may outlive
+      // all the members that it began with.
       if (await cli.keepToCluster(api)) knowsMembers = true;
       findOther = http.findOther;
       const body = await open(http, pathAt(cursor, siblingsParameter(cli, options)));

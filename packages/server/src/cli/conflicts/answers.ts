@@ -6,7 +6,7 @@ const ANSWER_COLUMNS = 6;
 
 export class Answers {
   readonly #lines: Interface;
-  /** The lines that the user has typed ahead, before a question was asked. */
+  /** The lines that the user has typed while no prompt was waiting. They answer the next prompts, in order. */
   readonly #early: string[] = [];
   #waiting: ((line: string | undefined) => void) | undefined;
   #isOver = false;
@@ -33,8 +33,8 @@ export class Answers {
   }
 
   /**
-   * Prints a menu of the choices in `ways`, and asks for one. The menu wraps only between choices, and leaves room for
-   * the answer.
+   * Prints a menu of the choices in `ways`, and returns the line that the user types, without checking it. The menu
+   * wraps only between choices, and leaves room for the answer.
    */
   choose(ways: readonly string[], indent = ""): Promise<string | undefined> {
     const lines: string[] = [];

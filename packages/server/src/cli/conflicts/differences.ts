@@ -13,7 +13,7 @@ export interface View {
   readonly width: number;
   /** The label of the version with the index `at`, such as `A` or `#1`. */
   readonly label: (at: number) => string;
-  /** The hint that tells the user how to see what was left out. */
+  /** The hint that follows where long output was shortened. It tells the user how to see all of it. */
   readonly advice: string;
 }
 
@@ -22,11 +22,13 @@ const CONTEXT_LINES = 2;
 const FIELDS_MAX = 100;
 const EQUAL_FIELDS_MAX = 40;
 const CHANGES_MAX = 100;
-/** The most lines that are shown of one version at one difference. */
+/**
+ * When texts are compared: the most lines of one version that are shown in one block. The rest is replaced by a count.
+ */
 const LINES_MAX = 40;
 /**
- * A line up to this length is shown whole. Of a longer one only the differences are shown, with `CONTEXT_CHARS` around
- * each.
+ * When versions are compared, a line of up to this many characters is shown whole. In a longer one, long equal
+ * stretches are cut to `CONTEXT_CHARS` at each end, and very long differing stretches are shortened too.
  */
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;
@@ -34,8 +36,8 @@ const LINE_CHARS_MAX = 1_500;
 const CHOICE_INDENT = " ".repeat(8);
 
 /**
- * Formats the differences between versions. Create one instance for each conflict, because all its comparisons share
- * one limit on their work.
+ * Formats the differences between versions. Create one instance for each conflict, because all comparisons of an
+ * instance share one budget, which limits the time that is spent on computing diffs.
  */
 export class Differences {
   readonly #comparer = new Comparer(diffWordsWithSpace);
@@ -74,8 +76,8 @@ export class Differences {
   }
 
   /**
-   * Compares texts. Two texts are shown as one diff, in which a line that only one of them has begins with that
-   * version's label. More texts are shown one after the other.
+   * Compares texts. Two different texts are shown as one diff, in which a line that only one of them has begins with
+   * that version's label. More texts are shown one after the other.
    */
   texts(stored: readonly string[]): string {
     const texts = stored.map(withPlainLineEnds);
@@ -106,8 +108,8 @@ export class Differences {
   }
 
   /**
-   * Shows one part of a merge: its value in the common ancestor, and below that its value in each version whose index
-   * is in `shown`.
+   * Shows one part of a merge, which is a field, a list element or a range of lines: its value in the common ancestor,
+   * if that is known, and below that its value in each version whose index is in `shown`.
    */
   choices({ ancestor, values }: Part, kind: MergeView["kind"], shown: readonly number[]): string {
     const { dim } = this.view.colours;
@@ -131,8 +133,9 @@ export class Differences {
   }
 
   /**
-   * Formats the lines of one version's `text`, and marks where it differs from `beside`. A long text begins shortly
-   * before its first difference.
+   * Formats the lines of one version's `text`, and marks where it differs from `beside`, the text that it is compared
+   * with. `at` is the version's index, which gives its label. Of a long text only an excerpt is shown, which begins
+   * shortly before the first difference.
    */
   #block(text: string, beside: string, at?: number, indent = "  "): string {
     const lines: TextPart[][] = [[]];
@@ -151,7 +154,10 @@ export class Differences {
     ].join("\n");
   }
 
-  /** Formats a run of equal lines. Only those next to a difference are shown. */
+  /**
+   * Formats a run of equal lines. Only those next to a difference are shown: the first ones if the run follows a
+   * difference (`followsOne`), and the last ones if it precedes one (`precedesOne`).
+   */
   equal(
     text: string,
     followsOne: boolean,
@@ -208,7 +214,7 @@ interface Field {
 
 /**
  * Flattens the versions' values into a list of fields to compare. It descends into a field only if every version has an
- * object there.
+ * object there, and not all of those are empty.
  */
 function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]): readonly Field[] {
   const objects = values.every(isJsonObject) ? values : [];
@@ -224,7 +230,10 @@ function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]
   return [{ name: path.join(".") || "the value", texts, isSame: values.every((value) => sameJson(value, values[0])) }];
 }
 
-/** The text with which the version `at` is compared: the first one that differs from it. */
+/**
+ * The text against which the differences of the version with the index `at` are marked: the first of `texts` that
+ * differs from that version's own. Empty if there is none.
+ */
 function besideOf(texts: readonly (string | undefined)[], at: number): string {
   return texts.find((text) => text !== undefined && text !== texts[at]) ?? "";
 }

@@ -35,21 +35,26 @@ const PATHS_IN_LINE_MAX = 3;
 const CANDIDATE_CHARS_MAX = 40;
 
 /**
- * The query parameter `siblings` of a listing or a watch. Without `--document`, only a terminal gets merged documents,
- * because scripts rely on the output's form.
+ * The query parameter `siblings` of a listing or a watch. With `document`, the node merges each key's siblings into one
+ * document. Without the option `--document`, that is requested only for a terminal and without `--json`, because
+ * scripts rely on the output's form.
  */
 export function siblingsParameter(cli: Cli, { document, json }: DocumentOptions): "document" | undefined {
   return document === true || (json !== true && cli.io.stdout.isTTY === true) ? "document" : undefined;
 }
 
-/** Like `cli.printJson`, but the numbers in merged documents keep all their digits. */
+/**
+ * Prints a listing as JSON. With `--document` it uses our own JSON printer, so that numbers in merged documents keep
+ * all their digits, even those that a JavaScript number would round.
+ */
 export function printItems(cli: Cli, { document }: DocumentOptions, items: object): Promise<void> {
   return document === true ? cli.print(`${printJson(items as Json)}\n`) : cli.printJson(items);
 }
 
 /**
- * A key's merged document, as JSON on one line. Undefined if the node has sent none, and for a single value that is not
- * an object or list, which JSON would put into quotes.
+ * A key's merged document, as JSON on one line. Undefined if the node has sent none, or could not merge the siblings.
+ * Also undefined for a key whose only value is not an object or list: the caller prints that as it is stored, since
+ * JSON would put a text into quotes.
  */
 export function documentText({ siblings, merged, unmerged }: Omit<ListedItem, "key">): string | undefined {
   if (merged === undefined || unmerged !== undefined) return undefined;
@@ -63,8 +68,8 @@ export function questionsInLine({ merged, paths: questions = [] }: Merged): stri
 }
 
 /**
- * Names the path of a conflict for the user. An element of a list is named by its title, if it has a unique one in
- * `merged`, because its id often means nothing to a person.
+ * Names the path of a conflict for the user. The id of a list element often means nothing to a person. So an element is
+ * named by a readable field such as its title, if that is unique within its list in the merged document (`merged`).
  */
 export function pathName({ path }: OpenConflict, merged?: Json): string {
   if (path === "") return "the whole value";
@@ -90,8 +95,8 @@ export function shortened(text: string, charsMax: number): string {
 }
 
 /**
- * Reads a key as a document, only for a remark on stderr. So a failure returns undefined, and does not fail the
- * command.
+ * Reads a key as a merged document, only so that the command can add a remark about its conflicts on stderr. So a
+ * failed request returns undefined, and does not fail the command.
  */
 export async function peekDocument(api: KvorumApi, name: Name, read: ReadOptions): Promise<Envelope | undefined> {
   try {

@@ -1,4 +1,7 @@
-/** The conflict inbox over HTTP (docs/guide/console.md), as `kvorum resolve` uses it. */
+/**
+ * The HTTP API that lists, shows and resolves conflicts, as `kvorum resolve` uses it. The console presents the same API
+ * as its conflict inbox (docs/guide/console.md).
+ */
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";
@@ -15,7 +18,10 @@ export interface Version extends SiblingView {
   readonly bytes: number;
   /** The writers who set this version's conflicting values. */
   readonly setBy?: readonly string[];
-  /** What this version has changed. Set only if the version is concurrent with a delete. */
+  /**
+   * What this version has changed in the value that its writer had read. Set only if the version is concurrent with a
+   * delete.
+   */
   readonly edits?: readonly Change[];
 }
 
@@ -53,7 +59,10 @@ export interface ConflictList extends LeftOut {
 }
 
 export interface Decision {
-  /** Whether the key has changed since `context` was read, so that `shown` may lack versions that the user saw. */
+  /**
+   * Whether the key has changed since `context` was read, so that `shown` may lack versions that the user saw. The
+   * expiry of a newly typed value is then left to the node, instead of being derived from `shown`.
+   */
   readonly isLate?: boolean;
   /** The versions among which the user chose. `context` is the causal context that covers them. */
   readonly shown: readonly ShownVersion[];
@@ -69,7 +78,7 @@ export interface Decision {
 export interface Decided {
   /** The id by which the resolution can be undone. */
   readonly id: string;
-  /** False if the resolution was concurrent with another write. */
+  /** Whether the resolution can be undone. False if it was concurrent with another write. */
   readonly undoable: boolean;
   /** The number of versions that were written after the user saw the conflict. They remain as siblings. */
   readonly newer: number;
@@ -86,8 +95,8 @@ export interface Unmerged {
 }
 
 /**
- * How long to wait for an undo. It is long, because an undo takes one write for each version, and the node limits only
- * the time of each write.
+ * How long to wait for the response when a conflict's resolution is undone. It is long, because an undo takes one write
+ * for each version that it brings back, and the node limits only the time of each write.
  */
 const UNDO_MS = 300_000;
 
@@ -95,8 +104,8 @@ export class InboxApi {
   constructor(readonly api: KvorumApi) {}
 
   /**
-   * Lists the conflicts that are not postponed, newest first, as in the console. With `all`, it includes the keys that
-   * merge automatically.
+   * Lists one page of the keys with conflicts, except those that someone has postponed, newest first, as in the
+   * console. With `all`, it includes the keys that merge automatically.
    */
   list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
     const asked = { bucket, state: "open", order: "newest", deletes: true, cursor: cursor ?? undefined };
@@ -110,8 +119,9 @@ export class InboxApi {
   async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
-    // Leave the expiry of a new value to the node, because only the node knows the versions that have expired since
-    // they were shown.
+    // A newly typed value normally gets its expiry from the versions that it replaces. If the key has changed since the
+    // user saw them (`isLate`), leave that to the node, because only the node knows the versions that have expired in
+    // the meantime.
     const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
     return await this.#resolve(name, { context, state, ...result, ...typed, ...expiry, how });
   }

@@ -3,8 +3,9 @@ import { letterOf } from "@kvorum/core/checks";
 import type { Colours } from "../../terminal/output.js";
 
 /**
- * The index of the version that an answer names by its letter. The first four may also be given in lower case, because
- * `a` to `d` are not commands of the dialog. Undefined for any other answer.
+ * The dialog of `kvorum resolve` labels a key's versions A, B, C and so on. This returns the index of the version whose
+ * letter the user has typed. The first four may also be given in lower case, because `a` to `d` are not commands of the
+ * dialog, whereas `e` means "edit". Undefined for any other answer.
  */
 export function versionNamed(answer: string, count: number): number | undefined {
   const letter = /^[a-d]$/.test(answer) ? answer.toUpperCase() : answer;

@@ -19,13 +19,19 @@ import type { Differences } from "./differences.js";
 import { columnsOf, formatTime, plural, printable } from "../../terminal/output.js";
 import type { Version } from "./inbox-api.js";
 
-/** The most merged changes, and the most conflicts, that are shown. The editor shows all of them. */
+/**
+ * The dialog of `kvorum resolve` lists at most this many changes of a merge. For JSON, the limit applies separately to
+ * the changes that have merged and to the conflicts. The user sees all of them by opening the merge in an editor.
+ */
 const CHANGES_MAX = 50;
 const RESULT_LINES_MAX = 40;
 const NAME_COLUMNS_MAX = 32;
 
 export class MergeDisplay {
-  /** The parts of the value that are not the same in all versions. The user sees them numbered from 1. */
+  /**
+   * The parts of the value (fields, list elements or ranges of lines) that some version has changed. The user sees them
+   * numbered from 1, and types a number to choose another value for that part.
+   */
   readonly changes: readonly Row[];
   readonly #rows: readonly Row[];
   readonly #numbers: ReadonlyMap<Row, number>;
@@ -48,7 +54,10 @@ export class MergeDisplay {
     return this.merge.kind === "text" ? this.#text() : this.#json();
   }
 
-  /** One change, with the value of each version below it. */
+  /**
+   * Formats one changed field, list element or range of lines, with each version's value below it. Without `showsAll`,
+   * a change that does not conflict shows only the versions that made it.
+   */
   change(row: Row, showsAll = true): string {
     const { part } = row;
     const { bold, dim } = this.differences.view.colours;
@@ -121,15 +130,18 @@ export class MergeDisplay {
     ].join("\n\n");
   }
 
-  /** Formats a change that has merged without a conflict: on one line, if it fits. */
+  /**
+   * Formats a change that has merged without a conflict, on one line if it fits. `names` and `writers` are the widths
+   * of the columns for the field's name and for who changed it.
+   */
   #brief(row: Row, names: number, writers: number): string {
     const { part } = row;
     const name = padded(printable(nameOfRow(row)), names);
     const gap = " ".repeat(writers - columnsOf(this.#writers(part, false)));
     const what = printable(whatOf(withLabels(part)).slice(0, 2 * this.differences.view.width));
     const taken = columnsOf(`${this.#number(row)}${name}  `) + writers + 2;
-    // An added or removed value may be truncated, since its beginning identifies it. An edit that does not fit is shown
-    // in full, because its beginning may not show what changed.
+    // An added or removed value may be truncated, since its beginning identifies it. An edit of an existing value that
+    // does not fit is shown on several lines instead, because its beginning may not show what changed.
     const isEdit = part.result !== null && part.ancestor !== null;
     if (isEdit && taken + columnsOf(what) > this.differences.view.width) return this.change(row, false);
     return `${this.#number(row)}${name}  ${this.#writers(part, true)}${gap}  ${cut(what, this.differences.view.width - taken)}`;
@@ -184,7 +196,10 @@ export class MergeDisplay {
   }
 }
 
-/** The indentation of a text's unchanged lines, which aligns them with the values of a change. */
+/**
+ * In the display of a text's merge: the indentation of the unchanged lines. It aligns them with the changed lines,
+ * which are preceded by a version's label.
+ */
 const TEXT_INDENT = " ".repeat(11);
 
 function withLabels(part: Part): Part {

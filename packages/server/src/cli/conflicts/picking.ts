@@ -7,13 +7,22 @@ import { versionNamed } from "./letters.js";
 
 interface Asked {
   readonly kind: MergeView["kind"];
-  /** The question's position, printed before the menu, such as `1 of 3: `. */
+  /**
+   * Which of the key's conflicts this is, such as `1 of 3: `. It is printed before the menu, and is empty if there is
+   * only one to ask about.
+   */
   readonly place: string;
-  /** Validates a value that the user has typed. Returns why the part cannot have this JSON, or undefined. */
+  /**
+   * Validates a value that the user has typed. Returns why the field or list element in question cannot have this JSON,
+   * or undefined if it can.
+   */
   readonly problemOf: (json: string) => string | undefined;
 }
 
-/** Asks for the value of one part. Returns undefined if the user enters `q` or ends the input. */
+/**
+ * Asks the user which value one part of a merge (a field, a list element or a range of lines) is to get. Returns
+ * undefined if the user enters `q` or ends the input.
+ */
 export async function askPick(
   answers: Answers,
   part: Part,
@@ -52,8 +61,9 @@ function isEnded(lines: string | null): boolean {
 }
 
 /**
- * The choice that keeps what all versions have at a conflict: their distinct lines, or the elements of their lists.
- * Undefined if there is nothing to join.
+ * The value for the menu's choice "join", which resolves a conflict by keeping what all versions have there. For a
+ * text, that is each version's lines, one version after the other, without versions that are repeated or unchanged. For
+ * JSON, it is the elements of their lists. Undefined if there is nothing to join.
  */
 function together(part: Part, kind: MergeView["kind"]): string | undefined {
   if (kind === "json") return part.joined;

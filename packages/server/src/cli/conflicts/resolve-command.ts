@@ -5,8 +5,9 @@ import type { Cli, ClientOptions } from "../cli.js";
 import type { Name } from "../../rest-client/table-names.js";
 
 /**
- * The `resolve` command for a key, with its causal context. `way` is an option such as `--pick 1`, or empty if the user
- * has not seen the versions yet.
+ * The text of a `kvorum resolve` command for a key, with its causal context, for the user to copy. `way` is the option
+ * that says how to resolve it, such as `--pick 1`. It is empty if the user has not seen the versions yet, and so cannot
+ * have chosen.
  */
 export function resolveCommand(
   cli: Pick<Cli, "command">,
@@ -18,7 +19,10 @@ export function resolveCommand(
   return keyCommand(cli, "resolve", named, ways, options);
 }
 
-/** The `resolve` command that starts the dialog about the conflicts of a bucket or table, or of all buckets. */
+/**
+ * The text of the `kvorum resolve` command, for the user to copy, that starts the interactive dialog about the
+ * conflicts of a bucket or table, or of all buckets.
+ */
 export function walkCommand(cli: Pick<Cli, "command">, bucket: string | undefined, options: ClientOptions): string {
   return [cli.command("resolve"), ...nodeOptions(options), ...(bucket === undefined ? [] : [operands(bucket)])].join(
     " ",
@@ -26,8 +30,8 @@ export function walkCommand(cli: Pick<Cli, "command">, bucket: string | undefine
 }
 
 /**
- * The command `name` for one key, with quoting for a shell. `ways` are further options of the command; empty ones are
- * left out.
+ * The text of the command `name` for one key, quoted so that the user can paste it into a shell. `ways` are further
+ * options of the command; empty ones are left out.
  */
 export function keyCommand(
   cli: Pick<Cli, "command">,

@@ -15,7 +15,7 @@ export async function confirmShown(cli: Cli, { siblings }: Envelope, question: s
 
 function show({ io: { stderr: output, env } }: Cli, siblings: Envelope["siblings"]): void {
   output.write(siblingTables(siblings, widthOf(output), coloursFor(output, env)));
-  // Give the stream a width, because the prompt library reads it from there. With a width of 0, it would print one
-  // letter on each line.
+  // Some terminals report a width of 0. Replace that by a default, because the library that asks for the confirmation
+  // reads the width from the stream, and would print one letter on each line.
   if (output.columns === 0) Object.assign(output, { columns: widthOf(output) });
 }

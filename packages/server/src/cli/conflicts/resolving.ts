@@ -25,7 +25,10 @@ export interface Chosen {
   readonly how: string;
 }
 
-/** Collects the user's choices for one key. `pick` and `edit` return undefined if the user goes back. */
+/**
+ * Collects the user's choices for the conflicts of one key, in the dialog of `kvorum resolve`. `pick` and `edit` return
+ * undefined if the user goes back.
+ */
 export class Resolving {
   readonly #picks = new Map<string, PartPick>();
 
@@ -36,14 +39,18 @@ export class Resolving {
     readonly isItem: boolean,
   ) {}
 
-  /** The change that an answer such as `3` names. */
+  /**
+   * The dialog numbers the changes of a merge from 1. This returns the change whose number the user has typed, or
+   * undefined if the answer is no such number.
+   */
   changeNamed(answer: string): Row | undefined {
     return /^\d+$/.test(answer) ? this.display.changes[Number(answer) - 1] : undefined;
   }
 
   /**
-   * Asks about the change `first` and about each conflict, then shows the result for confirmation. If there is neither,
-   * the user has seen the result already, and it is chosen at once.
+   * Lets the user choose values: for the change `first`, if they have selected one by its number, and then for each
+   * conflict. It then shows the merged result for confirmation. Without `first` and without conflicts, the caller has
+   * shown the result already, so that is returned at once.
    */
   async pick(first?: Row): Promise<Chosen | undefined> {
     const { display, answers } = this;
@@ -94,8 +101,8 @@ export class Resolving {
   }
 
   /**
-   * The merged value with only this one change, to validate it. The other changes are left out, because they may still
-   * be unresolved.
+   * Builds the merged value in which the change `row` has the typed `value`, so that this can be validated as part of a
+   * whole item. All other changed fields are left out, because they may still be unresolved.
    */
   #withOnly(row: Row, value: string): string {
     const { changes, merge } = this.display;
@@ -104,8 +111,8 @@ export class Resolving {
   }
 
   /**
-   * Why `json` is not a valid item of a table, or undefined. `json` is undefined if a stored version was taken as it
-   * is, which needs no check.
+   * Why `json` is not a valid item of a DynamoDB table. Undefined if it is one, or if the key does not belong to a
+   * table. `json` is undefined if the user has taken a stored version as it is, which needs no check.
    */
   #itemProblem(json: string | undefined): string | undefined {
     const why = this.isItem && json !== undefined ? attributesProblem(json) : undefined;

@@ -7,13 +7,22 @@ import { nodeText, withoutReadName } from "@kvorum/client/internal";
 import type { Envelope, SiblingView } from "../../rest-client/envelope.js";
 
 export interface Shown {
-  /** The shown versions that still exist, in the order in which they were listed. */
+  /**
+   * The versions that the user was shown together with the causal context, as far as they still exist, in the order in
+   * which they were listed.
+   */
   readonly siblings: readonly SiblingView[];
-  /** Whether all shown versions still exist, so that their numbers are the same. */
+  /**
+   * Whether all versions that the user was shown still exist. Only then is it certain that a number for `--pick` still
+   * means the same version.
+   */
   readonly isWhole: boolean;
 }
 
-/** Selects the current versions that `context` covers. Returns undefined if the context is invalid. */
+/**
+ * Finds the versions that the user saw when `context` was printed, by selecting the current versions that `context`
+ * covers. Returns undefined if the context is invalid.
+ */
 export function shownWith(
   context: string,
   { context: current, siblings }: Pick<Envelope, "context" | "siblings">,
@@ -27,9 +36,8 @@ export function shownWith(
     const colon = dot.lastIndexOf(":");
     return (clock.get(dot.slice(0, colon)) ?? 0) >= Number(dot.slice(colon + 1));
   });
-  // All shown versions still exist if each entry of the context's clock is reached by the clock of a remaining one. A
-  // dot that the context covers belongs either to a shown version, or to an older one, which a shown version's clock
-  // then includes.
+  // Check that none of the versions that the user saw has been replaced since. The context's vector clock is the merge
+  // of their clocks. So they all still exist if each of its counters is reached by the clock of a version in `shown`.
   const isWhole = [...clock].every(([actor, n]) => shown.some((sibling) => (sibling.clock[actor] ?? 0) >= n));
   return { siblings: shown, isWhole };
 }

@@ -7,19 +7,25 @@ import type { SiblingView } from "../../rest-client/envelope.js";
 import { Differences } from "./differences.js";
 import { columnsOf, formatBytes, formatTime, printable, type Colours } from "../../terminal/output.js";
 
-/** These widths are chosen so that two siblings fit into 80 columns. */
+/**
+ * The widths of the table that shows siblings side by side: of its first column, with the row labels, and of each
+ * sibling's column. They are chosen so that two siblings fit into 80 columns.
+ */
 const LABEL_WIDTH = 9;
 const COLUMN_WIDTH_MIN = 34;
 const COLUMN_WIDTH_MAX = 60;
 const VALUE_LINES_MAX = 24;
 const VALUE_CHARS_MAX = 2000;
 /**
- * A value with more lines than this is shown below the table, with its differences marked, because a reader would no
- * longer find them unaided.
+ * If the text of one of several siblings has more lines than this, their values are not put into the table's cells.
+ * They are shown below the table with their differences marked, because a reader would no longer find those unaided.
  */
 const CELL_LINES_MAX = 6;
 
-/** Tables with as many siblings as fit into `width` columns. Siblings are numbered from 1, as for `resolve --pick`. Long texts follow below the tables, with their differences marked. */
+/**
+ * Shows siblings side by side, in tables that each have as many siblings as fit into `width` columns. Siblings are
+ * numbered from 1, as for `resolve --pick`. Long texts follow below the tables, with their differences marked.
+ */
 export function siblingTables(siblings: readonly SiblingView[], width: number, colours: Colours): string {
   // Each column has a border on its right; the labels have one on both sides.
   const room = width - LABEL_WIDTH - 2;
@@ -111,7 +117,7 @@ function drawn(rows: readonly (readonly string[])[], widths: readonly number[], 
 
 /** Breaks lines that are longer than `width`. */
 function broken(text: string, width: number): string {
-  // If the text has characters beyond Latin, assume that each takes two columns, as Chinese ones do.
+  // If the text has any character beyond Latin, assume that all its characters take two columns, as Chinese ones do.
   const letters = /^[ -\u02ff\n]*$/.test(text) ? width : Math.floor(width / 2);
   return text.replace(new RegExp(`.{${letters}}(?=.)`, "gu"), "$&\n");
 }
@@ -126,7 +132,8 @@ export function originOf({ origin }: SiblingView): string {
 }
 
 /**
- * The member that accepted a write, with its site if it has one, because members of two sites may have the same name.
+ * The member that accepted a write, with the name of its cluster (site) if the version has one, because members of two
+ * linked clusters may have the same name.
  */
 export function memberOf({ node, site }: SiblingView["origin"]): string {
   return printable(site === undefined ? node : `${node} at ${site}`);

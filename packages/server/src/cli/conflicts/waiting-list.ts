@@ -8,7 +8,11 @@ import { plural } from "../../terminal/output.js";
 
 export type LeftOut = Pick<ConflictViews, "others" | "unchecked">;
 
-/** Says how many keys the list has left out. `hint` follows that number, and tells the user how to see them. */
+/**
+ * Says how many keys a list of conflicts has left out. Those are the keys whose siblings merge automatically
+ * (`others`), and the keys for which the members do not know that yet (`unchecked`). `hint` follows the first number,
+ * and names the option that shows or hides such keys.
+ */
 export function tellLeftOut(cli: Cli, { others = 0, unchecked = 0 }: LeftOut, hint: string): void {
   if (others > 0)
     cli.say(`${plural(others, "key")} ${others === 1 ? "merges automatically" : "merge automatically"}; ${hint}`);

@@ -23,8 +23,9 @@ import { MergeDisplay } from "./merge-display.js";
 const DAY_MS = 24 * 3_600_000;
 
 /**
- * Runs the dialog. `what` is a bucket's name, undefined for all buckets, or one key. In the last case only that key is
- * shown, unless the user asks to go on.
+ * Runs the interactive dialog of `kvorum resolve`, which shows conflicts one after the other. With `all`, it includes
+ * keys whose siblings merge automatically. `what` is a bucket's name, undefined for all buckets, or one key. In the
+ * last case only that key is shown, unless the user asks to go on.
  */
 export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined, all = false): Promise<void> {
   const answers = new Answers(cli.io);
@@ -43,7 +44,10 @@ class Walk {
   readonly #colours: Colours;
   /** The resolutions of this dialog that can be undone, the latest at the end. */
   readonly #decided: { readonly name: Name; readonly id: string }[] = [];
-  /** A stack of keys to show before the rest of the list, because their resolution was undone. */
+  /**
+   * A stack of keys to show before the rest of the list of conflicts. An undo pushes the key that was on the screen,
+   * and then the key whose resolution it has undone.
+   */
   readonly #first: Name[] = [];
 
   constructor(
@@ -99,8 +103,8 @@ class Walk {
   }
 
   /**
-   * Shows a key's conflict, or skips the key if it has no read quorum. The list includes such keys, and the others can
-   * still be resolved.
+   * Shows a key's conflict, or skips the key if it has no read quorum. The list of conflicts includes such keys, and
+   * one of them must not end the dialog while other keys can still be resolved.
    */
   async #visitOrSkip(name: Name): Promise<NextKey> {
     try {
@@ -213,7 +217,10 @@ class Walk {
     return "next";
   }
 
-  /** Undoes the last resolution, and shows its key again before `current`. */
+  /**
+   * Undoes this dialog's last resolution. Its key is then shown again, followed by `current`, the key that was on the
+   * screen, if any.
+   */
   async #undo(current: Name | undefined): Promise<NextKey> {
     const last = this.#decided.pop();
     if (last === undefined) return "again";
@@ -221,8 +228,8 @@ class Walk {
       await this.inbox.undo(last.name, last.id);
     } catch (error) {
       if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
-      // After a server error, keep the resolution so that `u` retries it. After a refusal, drop it so that `u` reaches
-      // the earlier ones.
+      // The undo has failed. After a server error, keep the resolution on the stack, so that the user can retry by
+      // typing `u` again. After a refusal, drop it, so that `u` reaches the earlier resolutions.
       if ((error.problem.status ?? 0) >= 500) this.#decided.push(last);
       this.cli.say(`${titleOf(last.name)}: ${problemLine(error.problem)}`);
       return current === undefined ? "next" : "again";

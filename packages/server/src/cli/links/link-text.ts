@@ -20,8 +20,8 @@ export function linkTable({ colours, invocation }: Cli, links: readonly LinkStat
 }
 
 /**
- * A link's state with its details, such as `syncing: about 1,200 keys to compare`. It may contain text from another
- * site, so the caller must escape it with `printable`.
+ * A link's state with its details, such as `syncing: about 1,200 keys to compare`. It may contain text from the other
+ * cluster, with control characters, so the caller must escape it with `printable`.
  */
 export function stateText(link: LinkStatus): string {
   const [first] = link.failedKeys;

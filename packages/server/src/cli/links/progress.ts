@@ -10,8 +10,8 @@ const LINE_MS = 3_000;
 export class SyncProgress {
   readonly #bar: ProgressBar;
   /**
-   * The number of keys replicated so far. It is summed here, because the link's own counters restart at zero with each
-   * connection.
+   * The number of keys that the link has sent or received during this wait, or since it connected if it has never been
+   * in sync. It is summed here, because the link's own counters restart at zero with each connection.
    */
   #crossed = 0;
   #counted: number | undefined;
@@ -31,12 +31,14 @@ export class SyncProgress {
     const before = this.#counted ?? (syncedAt === null ? 0 : count);
     this.#crossed += count < before ? count : count - before;
     this.#counted = count;
-    // The bar's total is the most work that was ever left. So keys that the other site already has, which are never
-    // sent, count as progress too.
+    // The bar's total is the highest sum so far of copied and remaining keys, and its progress is the share of that
+    // total which no longer remains. So keys that turn out to be on the other site already, and are never sent, count
+    // as progress too.
     this.#mostLeft = Math.max(this.#mostLeft, this.#crossed + keysLeft);
     if (state !== "syncing" && state !== "live") return this.tell(stateText(link));
-    // Show the reason in place of the bar only if replication is stuck. It may continue although a member is down or
-    // single keys fail.
+    // `reason` says why the link is not up to date, such as a member that is down or keys that fail. Replication may
+    // continue despite that. So the reason replaces the bar only if nothing has been copied on this connection, or if
+    // only failing keys are left.
     if (reason !== null && (count === 0 || keysLeft <= link.failedCount)) return this.tell(stateText(link), "held up");
     if (keysLeft === 0 && (count === 0 || this.#crossed === 0)) return this.tell("comparing the sites");
     const text = `${plural(this.#crossed, "key")} copied${reason === null ? "" : `; ${reason}`}`;
@@ -44,8 +46,9 @@ export class SyncProgress {
   }
 
   /**
-   * Shows one message, as a bar at a terminal if it has a `share`. As a line, a new `topic` is printed at once, and an
-   * update of the same topic only after `LINE_MS`.
+   * Shows one message. At a terminal, a message with a `share` (the finished fraction, from 0 to 1) is drawn as a bar.
+   * Any other is printed as a line, unless it repeats the last one: at once if its `topic` is new, and otherwise only
+   * if `LINE_MS` have passed since the last message.
    */
   tell(text: string, topic = text, share?: number): void {
     const isTerminal = this.cli.io.stderr.isTTY === true;

@@ -17,12 +17,13 @@ export interface LinkList {
 
 const LOOK_MS = 200;
 /**
- * For how many polls a link may be unknown. One that another member has just created may not have reached this node
- * yet.
+ * How many polls of `link wait` may fail to find the link, before the command reports that it does not exist. A link
+ * that another member has just created may not have reached this node yet.
  */
 const UNKNOWN_LOOKS = 5;
 /**
- * How many polls to wait for a link to connect. Together they take longer than the longest pause between its attempts.
+ * How many times `link add` and `link resync` poll for the link to connect, before they report its status anyway.
+ * Together the polls take longer than the longest pause between the link's attempts to connect.
  */
 const CONNECTING_LOOKS = 25;
 
@@ -31,14 +32,16 @@ export function listLinks(api: KvorumApi): Promise<LinkList> {
 }
 
 /**
- * Waits a few seconds at most for a changed link to connect, and returns its status. Until the sites have connected,
- * the status says nothing about the change's result, and the other site may still report `diverged`.
+ * Waits a few seconds at most for a link that was just added or resynced to connect, and returns its status. Before the
+ * two clusters have connected, the status does not show whether that command has worked. The wait also ends if the link
+ * is `diverged`, a state in which it refuses to replicate.
  */
 export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Promise<LinkStatus> {
   let link = changed;
   for (let looks = 0; looks < CONNECTING_LOOKS && link.via === null && link.state !== "diverged"; looks++) {
     await sleep(LOOK_MS);
-    // Ignore errors: the change has been made, even if the token lacks the permission to see the link's status.
+    // Ignore errors: the link has been added or resynced already, even if the token lacks the permission to see the
+    // link's status.
     const found = (await listLinks(api).catch(() => undefined))?.links.find(({ name }) => name === changed.name);
     if (found === undefined) break;
     link = found;
@@ -47,8 +50,8 @@ export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Prom
 }
 
 /**
- * Waits until the link has replicated all writes from before the call. It compares only times from the cluster, since
- * this machine's clock may differ.
+ * Waits until the link has replicated all writes from before the call. The time of the call is taken from the cluster,
+ * like the link's `syncedAt` that it is compared with, since this machine's clock may differ.
  * @throws CliError after the timeout, or if the link is unknown or has diverged
  */
 export async function waitForSync(
@@ -101,8 +104,8 @@ async function lookAgain(api: KvorumApi): Promise<LinkList | CliError> {
     if (!(error instanceof CliError)) throw error;
     const { status = 0 } = error.problem;
     if (!(error instanceof ConnectionError) && status < 500 && status !== 429) throw error;
-    // Fail over explicitly, because the HTTP client does so only for a node that refuses the connection, and not for a
-    // silent one.
+    // Fail over to another member explicitly. The HTTP client does that by itself only if it could not connect, and not
+    // if the connection broke or the node stayed silent.
     if (error instanceof ConnectionError && !error.isUnconnected) await api.http.moveFrom(url);
     return error;
   }

@@ -11,12 +11,16 @@ import type { HttpReply, HttpRequest } from "../../rest-client/messages.js";
 import { tableNamed } from "../../rest-client/table-names.js";
 
 /**
- * The idle timeout of a renewal, as a multiple of its timeout. A running node responds by the timeout, and after a
- * silent one there must be time left to ask another.
+ * How long the command waits for the response to a lock's write that has a timeout, such as a renewal, as a multiple of
+ * that timeout. A running node responds when the timeout is over. The margin is small, so that after a silent node
+ * there is time left to ask another before the lock expires.
  */
 const SILENCE_PER_TIMEOUT = 1.2;
 
-/** Creates the lock's access to a bucket. It first makes the bucket strongly consistent, if it is not yet. */
+/**
+ * Creates the reads and writes, over HTTP, with which the client's lock implementation keeps locks in `bucket`. It
+ * first makes the bucket strongly consistent, if it is not yet and the token may read its settings.
+ */
 export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
   await makeConsistent(api, bucket);
   const { http, writer } = api;
@@ -29,8 +33,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
     ...writing(),
   });
-  // Sends a request, and fails over to another member even if the node may have received it. That is needed because a
-  // machine that is off refuses no connection, and only stays silent.
+  // Sends a request, and fails over to another member even if the node may have received it. The HTTP client alone
+  // fails over only if it cannot connect, but a machine that is off may just stay silent.
   const send = async (request: HttpRequest): Promise<HttpReply> => {
     const { url } = http;
     let reply: HttpReply;
@@ -39,8 +43,9 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     } catch (error) {
       closed.throwIfAborted();
       const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
-      // A PUT is not repeated here, because it could fail its condition on its own first attempt. The lock detects that
-      // case when it retries.
+      // A PUT is conditional, and is not repeated here: if its first attempt has taken effect, the repetition would
+      // fail its condition, as if someone else held the lock. The client's lock implementation does the retry, and
+      // recognizes its own write.
       if (!hasMoved || request.method === "PUT") throw error;
       return await http.send(request);
     }
@@ -53,8 +58,9 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
-      // Check the bucket again, because it may have been deleted during the wait. This write would then recreate it as
-      // eventually consistent, and it could hold no lock until the key expires.
+      // Check the bucket again, because it may have been deleted while we waited for the lock. This write would then
+      // recreate it as eventually consistent. Only an empty bucket can be made strongly consistent, so it could hold no
+      // lock until the written key expires.
       if (ifVersion === undefined) await makeConsistent(api, bucket);
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
@@ -89,7 +95,7 @@ function statusOf(error: unknown): number {
 
 /**
  * Resolves like `work`, but rejects as soon as `signal` aborts. `work` then keeps running unobserved, so use this only
- * for requests that cannot acquire the lock.
+ * for requests that cannot acquire a lock: nobody would release it.
  */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
@@ -121,8 +127,9 @@ async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
 }
 
 /**
- * Whether a stopping node has refused the request without any effect. Another member must then be asked, because that
- * node refuses requests until its last one has ended, which can take longer than a lock lasts.
+ * Whether a stopping node has refused the request without any effect. Another member must then be asked. The stopping
+ * node keeps accepting connections and refusing requests until its last running request has ended, which can take
+ * longer than a lock's time to live.
  */
 function isTurnedAway(reply: HttpReply): boolean {
   if (reply.status !== 503) return false;

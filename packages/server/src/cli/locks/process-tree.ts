@@ -22,8 +22,8 @@ export class ProcessTree {
   /** The start time of each descendant, by its process id. */
   #descendants = new Map<number, string>();
   /**
-   * Records the descendants periodically. Once a parent has ended, as a shell does at Ctrl-C, the system no longer
-   * shows whose children they were.
+   * The timer that records the child's descendants periodically, so that they can be signalled later. Once a parent has
+   * ended, as a shell does at Ctrl-C, the system no longer shows whose children they were.
    */
   readonly #looking = setInterval(() => this.#look(), LOOK_MS).unref();
 

@@ -122,8 +122,9 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
 
 const NAMED = String.raw`(?<![\w./-]|npx )kvorum (?=(?:${Object.keys(examples).join("|")})\b(?!:))`;
 /**
- * Matches a command's name in a message, or a quoted argument. Quoted arguments are matched only to skip them, because
- * they are the user's own text.
+ * Matches either the word `kvorum` before a command's name in a message, which `asTyped` replaces by what the user has
+ * to type (such as `npx kvorum`), or an argument in single quotes. Quoted arguments are matched only to skip them,
+ * because they are the user's own text.
  */
 const QUOTED_OR_NAMED = new RegExp(String.raw`(?<= )'[^']*'(?:\\''[^']*')*|${NAMED}`, "g");
 

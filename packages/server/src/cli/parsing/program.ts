@@ -163,7 +163,10 @@ export async function buildProgram(cli: Cli, asked?: string): Promise<Command> {
   return program;
 }
 
-/** Makes commander write help to stdout and throw its errors, which the caller prints in one line. */
+/**
+ * Makes commander, the library that parses the arguments, write to the command's streams, and throw its errors instead
+ * of printing them and ending the process. The caller prints such an error in one line.
+ */
 function intoStreams(command: Command, cli: Cli): void {
   command.exitOverride().configureOutput({
     writeOut: (text) => void cli.io.stdout.write(text),
@@ -175,8 +178,9 @@ function intoStreams(command: Command, cli: Cli): void {
 }
 
 /**
- * The error line for a wrong use of a command. Undefined if commander only ended after `--help` or `--version`; empty
- * if it printed the help instead.
+ * The error line for a wrong use of a command. The argument parser (commander) also throws after it has handled
+ * `--help` or `--version`, and then the result is undefined. It is empty if the parser has printed the help in place of
+ * an error, as when no command was given.
  */
 export function usageMistake(error: CommanderError, name: string): string | undefined {
   if (error.exitCode === 0) return undefined;

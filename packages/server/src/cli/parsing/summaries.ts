@@ -1,7 +1,4 @@
-/**
- * The summary of each command in `kvorum --help`, and the names that other tools have for it, from which a wrong
- * command gets its suggestion.
- */
+/** The one-line summary of each command, which `kvorum --help` shows. */
 import { closest } from "@kvorum/core/checks";
 
 export const summaries: Readonly<Record<string, string>> = {

@@ -11,7 +11,10 @@ import type { Io } from "../../terminal/io.js";
 
 const PATH = /[<[](dir|file|path|place|folder)[>\]]/;
 
-/** Makes a command accept the choices of its options and arguments in any case, and `~` in its paths. */
+/**
+ * Makes a command accept the choices of its options and arguments in upper or lower case, and `~` for the home
+ * directory in its paths.
+ */
 export function takeAsTyped(command: Command, { env }: Io): void {
   for (const each of [...command.options, ...command.registeredArguments]) {
     const form = "flags" in each ? each.flags : `<${each.name()}>`;
@@ -27,8 +30,8 @@ function first(target: Option | Argument, tidy: (text: string) => string): void 
 
 /**
  * Refuses arguments that are not UTF-8. Node.js turns invalid bytes into U+FFFD, so two different keys would become
- * one. Only the raw bytes show whether the user really typed that character. Where they are unavailable, `put` refuses
- * it, and other commands can still reach a key that has it.
+ * one. Only the raw bytes show whether the user really typed that character. If those bytes are unavailable, only `put`
+ * refuses an argument with U+FFFD, so that other commands can still reach a key that has it.
  * @throws CliError
  */
 export function refuseDamaged(args: readonly string[], io: Io): void {
@@ -44,8 +47,9 @@ export function refuseDamaged(args: readonly string[], io: Io): void {
 }
 
 /**
- * The raw bytes of this process's arguments, from Linux's `/proc`. Undefined on other systems, and under npx, which has
- * decoded them already.
+ * The raw bytes of this process's arguments, from Linux's `/proc`. They show whether an argument was valid UTF-8, which
+ * the decoded `process.argv` does not. Undefined on other systems, and under npx, which has replaced invalid bytes
+ * already.
  */
 export function argumentBytes(): readonly Buffer[] | undefined {
   if (/^\W?kvorum\b/.test(process.env["npm_lifecycle_script"] ?? "")) return undefined;

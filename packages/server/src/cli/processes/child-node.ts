@@ -4,7 +4,10 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
 
-/** Each node on this machine has its ports this far above those of the previous node. */
+/**
+ * When one command runs several nodes (`dev`, `start --processes`), each node's port numbers are this much higher than
+ * those of the previous node.
+ */
 export const PORTS_PER_NODE = 10;
 export const PORT_MAX = 65_535;
 
@@ -34,7 +37,10 @@ export interface ChildNodeEnd {
 }
 
 export class ChildNode {
-  /** Resolves with the `ready` line of the process, when it has printed it. */
+  /**
+   * Resolves with the line beginning with `ready` that the node prints on stdout when it accepts requests. It stays
+   * pending if the process ends before that.
+   */
   readonly ready: Promise<string>;
   /** Resolves when the process has ended, for any reason. */
   readonly ended: Promise<ChildNodeEnd>;
@@ -44,7 +50,10 @@ export class ChildNode {
   constructor(
     readonly plan: ChildNodePlan,
     node: ChildNodeProcess,
-    /** Called for each line that the process prints, except `ready`. */
+    /**
+     * Called for each line that the process prints, on stdout or stderr, except for the line with which it reports that
+     * it is `ready`.
+     */
     onLine: (line: string) => void,
   ) {
     this.#child = spawn(node.command, [...node.args, ...plan.args], {
@@ -78,8 +87,9 @@ export class ChildNode {
   }
 
   /**
-   * Stops the node cleanly by closing its stdin, which needs `--exit-with-parent`. A signal is not used, because
-   * systemd may have signalled all processes of the service already, and a second signal would end the node at once.
+   * Stops the node cleanly by closing its stdin, which works only if it was started with `--exit-with-parent`. A signal
+   * is not used, because systemd may have signalled all processes of the service already, and a second signal would end
+   * the node at once.
    */
   stop(): void {
     this.#child.stdin.end();
@@ -92,8 +102,8 @@ export class ChildNode {
 
 /**
  * The seeds of the node at `index`, among all nodes that one command runs. Before there is a cluster, the first node
- * has none, and bootstraps it. Afterwards every node has seeds, so none bootstraps again, even if it has lost its data
- * directory.
+ * has none, and bootstraps it. Afterwards every node has the others as seeds, so none bootstraps again, even if it has
+ * lost its data directory.
  */
 export function seedsAmong(peers: readonly string[], index: number, isFounded: boolean): readonly string[] {
   if (isFounded) return peers.filter((_, other) => other !== index);
@@ -105,7 +115,10 @@ export function isForGood({ code }: ChildNodeEnd): boolean {
   return code === exitCodes.usage || code === exitCodes.storage;
 }
 
-/** The error for a node whose end also ends the command that started it. Its exit code tells whether another start may help. */
+/**
+ * The error with which the parent command fails because a node's process has ended. If a restart cannot help (wrong
+ * configuration, or a storage fault), it has the node's own exit code, and otherwise the general code for a failure.
+ */
 export function nodeFailed(name: string, when: string, end: ChildNodeEnd): CliError {
   const exit: ExitCode = isForGood(end) ? (end.code as ExitCode) : exitCodes.failed;
   const detail = `${name} ended${when}: ${end.lastWords || end.how}`;

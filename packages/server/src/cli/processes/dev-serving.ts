@@ -2,8 +2,8 @@
  * Finds out when the nodes of `kvorum dev` work as one cluster. Each node already prints `ready` when it accepts
  * requests, possibly before it has found the others.
  */
-// `setTimeout` is imported from `node:timers`, because a test that starts a cluster may have faked the global one, and
-// that of `timers/promises`.
+// `setTimeout` is imported from `node:timers`, because a test that starts a cluster may have replaced both the global
+// `setTimeout` and that of `timers/promises` by fake timers.
 import { setTimeout } from "node:timers";
 import { KvorumApi } from "../../rest-client/api.js";
 import { HttpClient } from "../../rest-client/http-client.js";
@@ -14,8 +14,10 @@ const POLL_MS = 50;
 const SILENCE_MS = 5_000;
 
 /**
- * Returns true when the node at each URL considers the cluster settled and can read with a quorum, and false after
- * `patienceMs`. With `env`, it also records the members, so that the user's later commands can fail over.
+ * Returns true when the node at each URL considers the cluster settled (the members agree on the ring, and no data is
+ * moving), sees at least as many members up as there are URLs, and can read with a quorum, and false if that has not
+ * happened within `patienceMs`. With `env`, it also records the members in a file of the user, so that the user's later
+ * commands can fail over.
  */
 export async function untilServing(
   urls: readonly string[],

@@ -19,23 +19,25 @@ type Env = Readonly<Record<string, string | undefined>>;
 export interface ProcessPlan extends ChildNodePlan {
   readonly data: string;
   /**
-   * All settings of the member, as environment variables, because other users of the machine can read a process's
-   * arguments but not its environment.
+   * All settings of the member, as environment variables, because they may include tokens. Other users of the machine
+   * can read a process's arguments, but not its environment.
    */
   readonly env: Env;
 }
 
 /**
- * The path of the file that marks the cluster as bootstrapped. It is created once all members have been ready, and from
- * then on none of them bootstraps a cluster.
+ * The path of the file that marks the cluster as bootstrapped. `start --processes` creates it once all its members have
+ * been ready, and from then on none of them bootstraps a cluster.
  */
 export function foundedFile(data: string, name: string): string {
   return join(data, `${name}.founded`);
 }
 
 /**
- * The members to run, at least one. `cores` is their number for `--processes auto`.
- * @throws CliError if the data directory has members that would not run, or if there are not enough ports
+ * The members that `start --processes` runs, at least one. With `--processes auto` there is one for each of the
+ * `cores`, or more if the data directory already has more. Members that have left their cluster are omitted.
+ * @throws CliError if the data directory or the ports do not suit these members, as when it has data of members that
+ * would not run
  */
 export function processPlans(resolved: ResolvedConfig, env: Env, cores: number): readonly ProcessPlan[] {
   const { config, raw } = resolved;
@@ -54,7 +56,8 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
   if (members.length === 0) throw usageError(`all members in ${data} have left their cluster: name a new directory`);
   const given = [...raw].filter(([, { origin }]) => origin !== "default");
   const shared = Object.fromEntries(given.map(([name, { value }]) => [name, textOf(value)]));
-  // By default the machine is one zone, so that a key has two replicas on it only if there are too few other zones.
+  // By default all members on this machine form one zone. Replicas are spread across zones, so a key has two replicas
+  // on this machine only if there are too few other zones.
   const zone = raw.get("zone")?.origin === "default" ? config.name : config.zone;
   const tokens = textOf(raw.get("join-token")?.value)
     .trim()
@@ -115,8 +118,9 @@ function textOf(value: unknown): string {
 }
 
 /**
- * How many members to run. Each member whose data directory is here holds replicas, so it must be included until it has
- * left its cluster.
+ * How many members `start --processes` runs. `asked` is undefined for `auto`. Members are numbered from 1, and the
+ * count must reach the highest number that has a data directory under `data`, because that member holds replicas until
+ * it has left its cluster.
  */
 function countOf(asked: number | undefined, cores: number, data: string, name: string): number {
   const numbers = (existsSync(data) ? readdirSync(data) : []).flatMap((folder) => {

@@ -17,7 +17,10 @@ import type { StopRequest } from "../../terminal/stop-request.js";
 
 export interface SupervisorOptions {
   readonly plans: readonly ProcessPlan[];
-  /** The file that marks the cluster as bootstrapped. The supervisor creates it when all members have been ready. */
+  /**
+   * The file that marks the cluster as bootstrapped. The supervisor creates it when all members have been ready, so
+   * that after a later start none of them bootstraps a second cluster.
+   */
   readonly foundedFile: string;
   /** The log for the supervisor's own events, in the same format as the members' logs. */
   readonly log: Log;
@@ -30,8 +33,8 @@ export interface SupervisorOptions {
 }
 
 /**
- * The pause before a crashed member is restarted. It doubles with each crash, and is reset once the member has run for
- * `STEADY_MS`.
+ * The pause before a crashed member is restarted. It doubles with each crash, up to `PAUSE_MAX_MS`, and is reset once
+ * the member has run for `STEADY_MS`.
  */
 const PAUSE_MS = 1_000;
 const PAUSE_MAX_MS = 30_000;
@@ -41,7 +44,10 @@ export class Supervisor {
   readonly #cli: Cli;
   readonly #options: SupervisorOptions;
   readonly #running = new Map<string, ChildNode>();
-  /** The `ready` line of each member that has been ready at least once, by name. */
+  /**
+   * By name, each member that has been ready at least once, with the addresses that it reported then and its process
+   * id. When all are there, the supervisor prints them in its own `ready` line.
+   */
   readonly #ready = new Map<string, string>();
   #isStopping = false;
 
@@ -66,14 +72,19 @@ export class Supervisor {
       this.#isStopping = true;
       const nodes = [...this.#running.values()];
       for (const node of nodes) node.stop();
-      // This wait has no deadline, because only the program that sent the signal knows how long a clean stop may take.
+      // This wait for the members to stop has no deadline. Only the program that told us to stop, such as systemd,
+      // knows how long a clean stop may take.
       const ends = await Promise.all(nodes.map(({ ended }) => ended));
       areClean = ends.every(({ code }) => code === exitCodes.done);
     }
     return areClean ? exitCodes.done : exitCodes.failed;
   }
 
-  /** Runs one member, and starts it again whenever it ends, except after it has left its cluster. */
+  /**
+   * Runs one member, and starts it again when it ends, unless the supervisor is stopping or the member has left its
+   * cluster.
+   * @throws CliError if the member ends before it was ever ready, or for a reason that a restart cannot fix
+   */
   async #keep(plan: ProcessPlan): Promise<void> {
     const { name, data } = plan;
     const { log, stop } = this.#options;
