@@ -12,14 +12,14 @@ import { ValidationError } from "./errors.js";
 export type Duration = number | string;
 
 /**
- * Converts a text such as `"1h"` to whole seconds; `"none"` is 0. Any value that is not a string is returned unchanged,
- * for the caller to check.
+ * Converts a time to live such as `"1h"` to whole seconds. `"none"` gives 0, which means that the value never expires.
+ * Any value that is not a string is returned unchanged, for the caller to check.
  * @throws ValidationError for an invalid text.
  */
 export function secondsOf<T>(ttl: T): Exclude<T, string> | number {
   if (typeof ttl !== "string") return ttl as Exclude<T, string>;
-  // Reject a string of digits without a unit. It probably comes from an environment variable, and might mean
-  // milliseconds.
+  // Reject a string of digits without a unit. It probably comes from an environment variable, and its author might mean
+  // milliseconds, although a `ttl` counts seconds.
   const seconds = /^\s*\d+\s*$/.test(ttl) ? `needs a unit when it is a string, as in "${ttl}s"` : parseLifetime(ttl);
   if (typeof seconds === "string") throw new ValidationError("bad-parameter", `ttl ${seconds}`);
   return seconds;

@@ -11,12 +11,13 @@ import { KvorumError, TimeoutError } from "./errors.js";
 const located = new WeakSet<Error>();
 
 /**
- * Prefixes an error's message with `place`, such as the bucket and key, and replaces its stack trace. Call this in an
- * `async` method of a bucket, and throw the result. An error is created when a response arrives, so its original stack
- * does not contain the program's call.
+ * Prefixes a KvorumError's message with `place`, such as the bucket and key, and replaces its stack trace. Other
+ * errors, and those that already have such a prefix, are returned unchanged. Call this in an `async` method of a
+ * bucket, and throw the result. An error is created when a response arrives, so its original stack does not contain the
+ * program's call.
  *
- * `timeoutMs` is the timeout of the whole call. A TimeoutError of only one step is replaced by one that reports this
- * timeout.
+ * `timeoutMs` is the timeout of the whole call. A TimeoutError that reports another timeout, such as that of one
+ * request of the call, is replaced by one that reports this timeout.
  */
 export function errorAt(place: string, error: unknown, timeoutMs?: number): unknown {
   if (!(error instanceof KvorumError) || located.has(error)) return error;

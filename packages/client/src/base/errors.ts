@@ -47,8 +47,8 @@ export type KvorumErrorCode =
 
 export interface KvorumErrorDetails {
   /**
-   * Whether a failed write may have taken effect. `none`: no replica was asked to store it. `unknown`: the value may
-   * still appear, and only a retry with the same idempotency key is safe.
+   * Whether a failed write may have taken effect. `none`: no replica was asked to store it. `unknown`: the value may be
+   * stored, now or later, and only a retry with the same idempotency key is safe.
    */
   readonly effect?: Effect;
   readonly cause?: unknown;
@@ -157,7 +157,11 @@ export class TimeoutError extends KvorumError {
   }
 }
 
-/** The cluster refused the request because it is overloaded; nothing was started. Try again after `retryAfterMs`. */
+/**
+ * The request was refused because the cluster is overloaded, or because too many requests are waiting in this client.
+ * Try again later, after `retryAfterMs` if that is set. `effect` tells whether an attempt of a write may have been
+ * applied.
+ */
 export class OverloadedError extends KvorumError {
   override readonly name = "OverloadedError";
 
@@ -170,14 +174,18 @@ export class OverloadedError extends KvorumError {
   }
 }
 
-/** The request itself is invalid: a name, a parameter, a context or a size. The same request will always fail. */
+/**
+ * The request is invalid, for example in a name, a parameter, a context or a size, or a value does not fit the codec or
+ * schema. Repeating the call does not help until that cause is removed.
+ */
 export class ValidationError extends KvorumError {
   override readonly name = "ValidationError";
 }
 
 /**
- * The condition (`ifVersion` or `ifAbsent`) of a write to a strongly consistent bucket did not hold. Nothing was
- * written, and no attempt of this write will take effect later.
+ * The condition (`ifVersion` or `ifAbsent`) of a write to a strongly consistent bucket did not hold. It is also thrown
+ * if a write is based on a read that can no longer be used, so that the program must read again. Nothing was written,
+ * and no attempt of this write will take effect later.
  */
 export class ConditionFailedError extends KvorumError {
   override readonly name = "ConditionFailedError";
@@ -332,8 +340,9 @@ export function errorOf(failure: Failure): KvorumError {
 }
 
 /**
- * The detailed reason that a node gave for each error. The client uses it for its own decisions. It is not a field of
- * the error, so that programs cannot come to rely on it.
+ * The machine-readable reason that a node has given for an error besides its code, if any. The client uses it for its
+ * own decisions, such as for how long to retry a watch. It is not a field of the error, so that programs cannot come to
+ * rely on it.
  */
 const reasons = new WeakMap<object, FailureReason>();
 

@@ -31,7 +31,7 @@ export function copyOfKey(key: Key): Key {
 }
 
 /**
- * Builds the key of an item, for a call that requires a sort key.
+ * Builds the address of one item in an ordered bucket, for a call that requires a sort key.
  * @throws ValidationError if `sort` is undefined, because that would address the item with the empty sort key.
  */
 export function itemOf(key: string, sort: string): ItemKey {
@@ -39,7 +39,10 @@ export function itemOf(key: string, sort: string): ItemKey {
   return { key, sort };
 }
 
-/** Returns a string that uniquely identifies a key or an item in a bucket, for use as a key in maps. */
+/**
+ * Returns a string that uniquely identifies a bucket's key, or an item of that key in an ordered bucket, for use as a
+ * key in maps.
+ */
 export function nameOf(bucket: string, named: Key): string {
   if (typeof named === "string") return `${bucket}/${named}`;
   const { key, sort = "" } = itemKeyOf(named);

@@ -1,8 +1,8 @@
 /** Where a client keeps its local copy and its unsent changes (docs/guide/offline.md). */
 
 /**
- * A key-value store on the device, for the option `offline`. Keys are short, begin with `kvorum`, and
- * consist of lowercase letters, digits, `-` and `/`.
+ * A key-value store on the device, in which a client with the option `offline` keeps its local copy of documents and
+ * its unsent changes. Keys are short, begin with `kvorum`, and consist of lowercase letters, digits, `-` and `/`.
  *
  * A write must be atomic, also in a crash. It must be durable when its promise resolves, and must have had no effect if
  * the promise rejects. Nothing else may change these keys while a client is open.
@@ -44,7 +44,7 @@ export interface OwnStore extends OfflineStore {
    */
   [ON_CLEARED]?(listener: () => void): void;
   /**
-   * Closes the store. It is called when no client of this process uses the store any more. A later call of any other
+   * Closes the store. This is called when no client of this process uses the store any more. A later call of any other
    * method opens the store again.
    */
   [RELEASE]?(): Promise<void>;

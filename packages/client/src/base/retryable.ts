@@ -6,15 +6,16 @@ const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
 
 /**
- * The longest pause before a retry, after an error that does not come from an outage, such as `unauthorized` after the
- * user has signed out. Such errors tend to last, so this is longer than the limit for outages, `PAUSE_MAX_MS`.
+ * The longest pause before an editor or a live query retries, after an error that does not come from an outage, such as
+ * `unauthorized` after the user has signed out. Such errors tend to last, so this is longer than the limit for outages,
+ * `PAUSE_MAX_MS`.
  */
 const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
- * For how long after its first attempt a write with an unknown outcome may be retried. The cluster keeps the write's
- * deduplication record for ten minutes, and would apply a later retry a second time. The limit is only five minutes, to
- * leave the last attempt time to arrive (I1252).
+ * For how long after its first attempt an editor's save or a transaction with an unknown outcome may be sent again. The
+ * cluster keeps the write's deduplication record for ten minutes, and would apply a later retry a second time. The
+ * limit is only five minutes, to leave the last attempt time to arrive (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -40,8 +41,8 @@ interface Said {
 }
 
 /**
- * The node in the program's own process has left its cluster or failed. No other node can be asked, so a retry cannot
- * succeed.
+ * The embedded node, which runs in the program's own process, has left its cluster or failed. No other node can be
+ * asked, so a retry cannot succeed.
  */
 export class NodeEndedError extends KvorumError {
   constructor(why: string, details: KvorumErrorDetails = {}) {
@@ -62,10 +63,11 @@ export function isTemporary(error: unknown): error is KvorumError {
 }
 
 /**
- * Whether `live` and `watch` keep retrying after an error, instead of ending (I1255). They retry during outages, and
- * after `unauthorized` if the client has a token function, which may provide a valid token again. `forbidden` and
- * `bad-value` are retried only if the query has worked before (`hasWorked`), because on the first attempt they indicate
- * a mistake in the program. `forbidden` is also retried only with a token function.
+ * Whether a long-running call, such as `live`, `watch` or `subscribe`, may keep retrying after an error, instead of
+ * ending (I1255). Such calls retry during outages, and after `unauthorized` if the client has a token function, which
+ * the program has given it to fetch new tokens. `forbidden` and `bad-value` are retried only if the call has worked
+ * before (`hasWorked`), because on the first attempt they indicate a mistake in the program. `forbidden` is also
+ * retried only with a token function.
  */
 export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked = false): error is KvorumError {
   if (!(error instanceof KvorumError)) return false;
@@ -75,8 +77,9 @@ export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked 
 }
 
 /**
- * Returns how long an editor or a live query pauses before it retries, after `failures` errors in a row, of which
- * `error` was the last.
+ * Returns how long background work, such as a live query or an editor that saves a document, pauses before it retries.
+ * There were `failures` errors in a row, of which `error` was the last. The pause is randomized, and grows with
+ * `failures` only if the error is not a temporary one.
  */
 export function retryPauseMs(error?: unknown, failures = 1): number {
   const mostMs = isTemporary(error) ? PAUSE_MAX_MS : REFUSED_PAUSE_MAX_MS;

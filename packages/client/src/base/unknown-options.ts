@@ -31,7 +31,8 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
 
 /**
  * Rejects each option that is neither in `list`, the options that `call` supports, nor in `harmless`, those that it may
- * ignore. `adviceFor` returns the advice with which the error message ends.
+ * ignore. An option whose value is undefined is accepted. `adviceFor` returns the advice with which the error message
+ * ends.
  * @throws ValidationError
  */
 export function refuseUnlisted(

@@ -14,8 +14,9 @@ export class ClientState {
    */
   readonly unfollowed = new Set<string>();
   /**
-   * The client's storage on the device (`LocalData`), if it has the option `offline`. Only `close` is declared here,
-   * because the code in the layers below the editors needs nothing else of it.
+   * The client's storage on the device (`LocalData`), for cached documents and unsent changes, if the client has the
+   * option `offline`. Only `close` is declared here, because this layer must not import the offline code, and only has
+   * to close that storage.
    */
   local: { close(): Promise<void> } | undefined;
 }

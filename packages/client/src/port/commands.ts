@@ -21,7 +21,7 @@ import { ReadResult } from "../base/results/read-result.js";
 import type { DeleteOptions, KindOptions, PutOptions, WriteResult } from "./request-options.js";
 import type { EntryPage, FindPage, RangePage } from "./transport.js";
 
-/** The content of a write, without its options. */
+/** What a write stores, and the context that says which versions it replaces. Quorums and conditions are separate. */
 export type Write = Pick<PutCommand, "value" | "contentType" | "ttlSeconds" | "expiresAtMs" | "context">;
 
 export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
@@ -79,9 +79,10 @@ export function putCommandOf(
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
-  // A blind write is a put with an empty context, which is not a patch, a document write or a strongly consistent
-  // write, and does not replace this client's own earlier writes. It is sent with an empty change record, because a
-  // node of release 0.6 would treat a put without any change record as the first update of a key.
+  // A put is *blind* if it is based on nothing: its context is empty, it is no patch, document write or strongly
+  // consistent write, and it does not replace this client's own earlier writes. Unless the caller has given a change
+  // record, it is sent with an empty one, because a node of release 0.6 would treat a put without any change record as
+  // the first update of a key.
   const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   const operation = aged(operationOf(primitives, named, options), options);

@@ -8,16 +8,20 @@ import { onPageEnd } from "../base/platform/page-end.js";
 export interface OpenEditor {
   readonly isUnsaved: () => boolean;
   readonly saveNow: () => void;
-  /** Closes the editor after one last attempt to save, and rejects if changes are lost. */
+  /** Closes the editor after one last attempt to save its document. Rejects if unsaved changes are lost by that. */
   readonly end: () => Promise<void>;
   /**
    * The document that the editor edits. `name` identifies its key, as `nameOf(bucket, key)` returns it. `hold` pauses
-   * the editor's saves. A Yjs provider also registers as an open editor, and has no `document`.
+   * the editor's saves while the client deletes that key. The field is missing for a Yjs provider, which registers here
+   * only to be saved and closed like an editor.
    */
   readonly document?: { readonly bucket: string; readonly name: string; readonly hold: () => HeldSaves };
 }
 
-/** An editor whose saves are paused while its client deletes the document. */
+/**
+ * An editor, which saves changes of a document in the background, whose saves are paused while its client deletes that
+ * document. A save that is concurrent with the delete would bring the document back.
+ */
 export interface HeldSaves {
   /**
    * Resolves when the saves that the editor had in flight when it was paused have finished. The result is the save that
@@ -43,7 +47,10 @@ export class OpenEditors {
   readonly #open = new Set<OpenEditor>();
   #stopListening: (() => void) | undefined;
 
-  /** Registers an open editor, and returns a function that removes it again. */
+  /**
+   * Registers an editor, which saves changes of a document in the background, so that it also saves when the web page
+   * is hidden or the client is closed. Returns a function that removes it again.
+   */
   add(editor: OpenEditor): () => void {
     const open = this.#open;
     if (open.size === 0) this.#stopListening = onPageEnd(() => open.forEach((each) => each.saveNow()));
@@ -53,7 +60,10 @@ export class OpenEditors {
     };
   }
 
-  /** Pauses the saves of the editors of one key, or without `key` of a whole bucket. */
+  /**
+   * Pauses the saves of the editors of one key, or without `key` of a whole bucket. Call this before deleting that key
+   * or bucket, because a concurrent save would bring a document back.
+   */
   holdSaves(bucket: string, key?: Key): HeldSaves[] {
     const held: HeldSaves[] = [];
     for (const { document } of this.#open)
@@ -63,8 +73,8 @@ export class OpenEditors {
   }
 
   /**
-   * Closes the editors, and then calls `close`. It waits for the editors only if they have unsaved changes, and rejects
-   * if those could not be saved.
+   * Closes the client's open document editors, and then calls `close`, which closes the client. It waits for the
+   * editors only if any has unsaved changes, and rejects after `close` if those could not be saved.
    */
   async closeBefore(close: () => Promise<void>): Promise<void> {
     const own = [...this.#open];

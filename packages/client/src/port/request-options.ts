@@ -17,7 +17,7 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly timeoutMs?: number | undefined;
   /**
    * The longest that the request may take, in milliseconds. Up to this limit, `timeoutMs` is extended by the time that
-   * the network takes, for example to connect or to transfer a large value.
+   * the network takes, for example to connect, or to transfer a large value over a WebSocket.
    */
   readonly limitMs?: number | undefined;
   /**
@@ -26,8 +26,9 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    */
   readonly mayGrow?: boolean | undefined;
   /**
-   * Set if a program has subscribed to traces. The transports note in it the node that the request was last sent to,
-   * the number of retries, and whether the read was also sent to a second node.
+   * Set if a program has subscribed to traces, or if a caller needs to know whether the request was retried. The
+   * transports note in it the node that the request was last sent to, the number of retries, and whether the read was
+   * also sent to a second node.
    */
   readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the response must include a trace of the request's path through the cluster. */
@@ -39,7 +40,7 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly isImpatient?: boolean | undefined;
   /**
    * Whether this request continues a call that is already under way, like the write of an update. If the client has too
-   * many requests in flight, it is sent before the new calls that are queued.
+   * many requests in flight, this request is sent before the new calls that are queued.
    */
   readonly isNextStep?: boolean | undefined;
   /**
@@ -52,7 +53,10 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    * more time than `timeoutMs`, such as a transaction. `timeoutMs` then starts when the request leaves the queue.
    */
   readonly queueMs?: number | undefined;
-  /** The bulk call that this request belongs to. */
+  /**
+   * Set if this request is part of a call for many keys, such as `getMany`. Once one request of that call was sent, an
+   * overloaded client no longer rejects the others early to shorten its queue.
+   */
   readonly bulk?: Bulk | undefined;
 }
 
@@ -85,8 +89,9 @@ export interface TransactOptions extends CallOptions {
   readonly drawnKey?: DrawnKey | undefined;
   readonly reservation?: Transact["reservation"];
   /**
-   * A number from 0 to below 1 that selects the coordinator. Requests with the same number go to the same member, as
-   * long as that member responds.
+   * A number from 0 to below 1 that selects the coordinator. Over TCP, requests with the same number go to the same
+   * member, as long as that member responds promptly. Clients that compete for a key use the same number, so that one
+   * member can queue them.
    */
   readonly affinity?: number | undefined;
 }
@@ -95,15 +100,16 @@ export interface GetOptions
   extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Called before each retry of the read. An update of a key uses it to treat a retry like an attempt that has lost
-   * against a concurrent write: it then tells the node, in `lostForMs`, how long the update has been running.
+   * Called before each retry of the read. A retried read of an update has a `lostForMs` above 0, as if the update had
+   * lost against a concurrent write, so the owner makes other updates of the key wait for it. An update of a document
+   * learns of that through this function.
    */
   readonly onRetry?: (() => void) | undefined;
 }
 
 /**
- * The options of a delete, which puts have too. Without `idempotencyKey` or `operationId`, the client never retries a
- * write that may have arrived.
+ * The options of a delete, which puts have too. A write that may have arrived is only sent again if it has
+ * `idempotencyKey` or `operationId`. `RetryingTransport` generates the latter if both are missing.
  */
 export interface DeleteOptions
   extends CallOptions, KindOptions, Pick<buckets.DeleteOptions, "w" | "sloppy" | "idempotencyKey" | "purge"> {
@@ -140,8 +146,8 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    */
   readonly changes?: Uint8Array | undefined;
   /**
-   * The merge rules of the program's resolver. They are not sent: `RuleWarningsTransport` checks the written value
-   * against them.
+   * The merge rules of the program's resolver. They are not sent: `RuleWarningsTransport` only warns if one of them
+   * cannot be applied to the written value.
    */
   readonly rules?: MergeRules | undefined;
   /**
@@ -166,16 +172,17 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
 /** The puts of one `putMany`, which have different keys. */
 export interface PutGroup {
   /**
-   * Whether the puts should be sent in batches. It becomes false once a member could not store most values of a batch
-   * as part of that batch, so that the client had to send them again one by one.
+   * Whether the puts should be sent in batches, with many values in one message. It becomes false once a member has
+   * stored fewer than half of a batch's values, for example because their keys already exist. The client must send the
+   * others again one by one.
    */
   isWorthwhile: boolean;
 }
 
 export interface WriteResult {
   /**
-   * The causal context for a following write. It covers this write and what the request's context covered, nothing
-   * else.
+   * The causal context for a following write. After a plain put, it covers this write and the versions that it has
+   * replaced, but no concurrent sibling. After a patch, it also covers the versions that the owner has read.
    */
   readonly context: Uint8Array;
   /** The number of concurrent values (siblings) that the coordinator has for the key after the write. */
@@ -184,7 +191,10 @@ export interface WriteResult {
   readonly version?: string | undefined;
   /** After a patch: the new value. */
   readonly value?: Uint8Array | undefined;
-  /** When the value expires, in milliseconds since the epoch. Only patches and strongly consistent writes report it. */
+  /**
+   * When the value expires, in milliseconds since the epoch. Patches and strongly consistent writes report it, but a
+   * plain put does not.
+   */
   readonly expires?: number | undefined;
   /** After a write of a document: the key's new state with all its versions, as a read would return it. */
   readonly after?: ReadResult | undefined;

@@ -47,15 +47,22 @@ export interface RequestTrace {
   readonly sort?: string | undefined;
   /** The `host:port` of the node to which the request was last sent, or `embedded` for a node in this process. */
   target: string | undefined;
-  /** The number of attempts after the first, whether they followed an error or a lost connection. */
+  /**
+   * How often the request was retried after a temporary error, a timeout or a lost connection. Not counted are a repeat
+   * with a new token, a repeat that a member asks for because the request was delayed on its way (`send-again`), and a
+   * hedged read's second request.
+   */
   retries: number;
   /** Whether the read was also sent to a second node, because the first was slow. */
   hedged: boolean;
   /** Milliseconds from start to end; 0 before the end. */
   durationMs: number;
-  /** Number of versions that a read found. */
+  /** The number of versions that a `get` has found. Other operations do not set it. */
   siblings?: number;
-  /** How many responses the quorum needed and received, and how many came from fallbacks. */
+  /**
+   * For a `get`, `put` or `delete` that has succeeded: how many responses the quorum needed and received, and how many
+   * came from fallbacks.
+   */
   quorum?: QuorumReport;
   /** Set by the tracing channel if the request failed. */
   error?: unknown;

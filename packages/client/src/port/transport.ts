@@ -47,7 +47,7 @@ export interface WorkPage extends Pick<SubscriptionSaid, "restart"> {
   readonly changes: readonly (ChangePage["changes"][number] & { readonly ticket: string })[];
 }
 
-/** With `isCount`, a node may leave the items out of a page, and return only their number. */
+/** With `isCount`, which `count` sets, a node may leave the items out of a page, and return only their number. */
 export interface Counting {
   readonly isCount?: boolean | undefined;
 }
@@ -109,12 +109,15 @@ export interface Transport {
    * error may be temporary, because the function may return a new token.
    */
   readonly hasTokenFunction?: boolean | undefined;
-  /** The timeout for calls if neither the call nor the client sets one. It grows on a connection with high latency. */
+  /**
+   * The timeout for calls if neither the call nor the client sets one. If the client connects to a URL, it grows with
+   * the round-trip time.
+   */
   readonly defaultTimeoutMs: number;
   /**
    * Checks the size of a value without sending it. This is needed if several updates are combined into one write,
-   * because only the last update's value is sent. `heldBytes` is the size of the stored document that the value
-   * replaces, which may already exceed the limit.
+   * because only the last update's value is sent. `heldBytes` is the size of the document that the value replaces. A
+   * merge of siblings may exceed the size limit, and an edit of it may then keep about that size.
    * @throws ValidationError if a put of the value would be rejected for its size.
    */
   checkSize(value: Uint8Array, heldBytes?: number): void;
@@ -122,9 +125,12 @@ export interface Transport {
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
-  /** Waits for the next page of changes. No transport retries this request, so the caller must. */
+  /** Waits for the next page of changes. `RetryingTransport` does not retry this request, so the caller must. */
   watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
-  /** Sends a request of a subscription's worker. No transport retries this request, so the caller must. */
+  /**
+   * Opens or deletes a subscription, or exchanges a worker's results for new changes. `RetryingTransport` does not
+   * retry this request, so that is left to the caller.
+   */
   subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;

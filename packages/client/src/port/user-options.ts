@@ -9,7 +9,10 @@ export interface CallOptions {
    * take effect.
    */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds for the whole call including its retries (default 5,000). */
+  /**
+   * Milliseconds for the whole call including its retries. The default is 5,000, or more over a slow connection to a
+   * URL.
+   */
   readonly timeout?: Duration | undefined;
 }
 

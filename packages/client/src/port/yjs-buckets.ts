@@ -6,7 +6,10 @@ import { warn } from "#platform";
 import { hasSort, shownKey, type Key } from "../base/key.js";
 
 export class YjsBuckets {
-  /** The buckets in which the client has used Yjs documents, and whether the warning was already given for each. */
+  /**
+   * The buckets in which the client has used Yjs documents, and for each whether the program was already warned that
+   * `delete` on a key does not delete a Yjs document.
+   */
   readonly #hasWarned = new Map<string, boolean>();
 
   note(bucket: string): void {

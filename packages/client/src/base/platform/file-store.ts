@@ -16,7 +16,8 @@ const PARTIAL = /^kvorum[a-z0-9_-]*\.\d+\.partial$/;
 
 /**
  * The offline stores by their directory. Clients that use the same directory must get the same store object, because
- * the clients of a process share their locks by that object's identity.
+ * the locks by which the clients of a process coordinate their access to a store are looked up by that object's
+ * identity.
  */
 const stores = new Map<string, OfflineStore>();
 

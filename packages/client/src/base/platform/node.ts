@@ -19,8 +19,9 @@ export { peerSockets, webSockets } from "./node-sockets.js";
 export { warn } from "./node-warn.js";
 
 /**
- * The real clock and timers, even in a test with fake timers. Test frameworks replace the globals, but not what a
- * module has imported. Only the simulator and Kvorum's own tests replace the fields of this object.
+ * The real clock and timers, even in a test with fake timers, so that the client's calls do not depend on the test
+ * advancing them. Test frameworks replace the globals, but not what a module has imported. Only the simulator and
+ * Kvorum's own tests replace the fields of this object.
  */
 export const realTime = {
   now: (): number => performance.now(),

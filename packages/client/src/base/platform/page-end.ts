@@ -12,9 +12,9 @@ const page = globalThis as Target & { readonly document?: Target & { readonly vi
 let mayEnd = false;
 
 /**
- * Whether the page has just been hidden or is being unloaded. It is true from that event until the event loop's next
- * task. It only works while some listener is registered with {@link onPageEnd}, which every client that connects to
- * URLs does.
+ * Whether the web page has just been hidden or is being unloaded, so that writes must be sent without waiting for a
+ * timer or a response. It is true from that event until the event loop's next task. It only works while some listener
+ * is registered with {@link onPageEnd}, which every client that connects to URLs does.
  */
 export function isPageEnding(): boolean {
   return mayEnd;
@@ -39,8 +39,9 @@ export function onPageEnd(listener: () => void): () => void {
 }
 
 /**
- * Runs `ask`, an optional request that precedes a write. If the page is hidden or unloaded before the response arrives,
- * it resolves with undefined at once, so that the write can still be sent.
+ * Runs `ask`, a request or a wait that precedes a write, and that the write can do without. If the web page is hidden
+ * or unloaded before `ask` has finished, this resolves with undefined at once, so that the write can still be sent. If
+ * that has only just happened, `ask` is not called at all.
  */
 export function unlessPageEnds<T>(ask: () => Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -5,8 +5,9 @@
  */
 
 /**
- * Returns a function that turns the confirmation on or off. The `beforeunload` listener exists only while it is on,
- * because some browsers keep a page with such a listener out of their back/forward cache.
+ * Returns a function that sets whether the browser asks the user for confirmation before leaving the page, which
+ * protects unsaved changes. The `beforeunload` listener exists only while that is on, because some browsers keep a page
+ * with such a listener out of their back/forward cache.
  */
 export function pageGuard(): (isAtRisk: boolean) => void {
   // Do nothing outside a web page. Deno has a `beforeunload` event too, and canceling it would keep the process from

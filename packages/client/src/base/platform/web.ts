@@ -29,8 +29,8 @@ export function isDeepStrictEqual(a: unknown, b: unknown): boolean {
 }
 
 /**
- * Calls `run` in a new task. It posts a message instead of setting a timer, because hidden tabs delay timers by up to a
- * minute. Cloudflare's workerd gets a timer, because it delivers messages within the same task.
+ * Calls `run` in a new task of the event loop. It posts a message instead of setting a timer, because hidden tabs delay
+ * timers by up to a minute. Cloudflare's workerd gets a timer, because it delivers messages within the same task.
  */
 export function nextTurn(run: () => void): void {
   if (typeof MessageChannel === "undefined" || "WebSocketPair" in globalThis) return void setTimeout(run);
@@ -66,7 +66,10 @@ export function fromBase64url(text: string): Uint8Array {
   return Uint8Array.from(atob(whole.replaceAll("-", "+").replaceAll("_", "/")), (byte) => byte.charCodeAt(0));
 }
 
-/** Computes SHA-256 in JavaScript. The browser's own is asynchronous, and the merge needs a synchronous function. */
+/**
+ * Computes SHA-256 in JavaScript. The browser's own is asynchronous, and the core's code, such as its merge of
+ * siblings, needs a synchronous function.
+ */
 export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   return wholeSha256(bytes).slice(0, length);
 }

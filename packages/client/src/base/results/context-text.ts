@@ -11,8 +11,9 @@ const BASE64URL = /^[A-Za-z0-9_-]*$/;
 export const contextText: (context: Uint8Array) => string = base64url;
 
 /**
- * Converts a causal context from text to the bytes that are sent to the cluster. It checks only that the text is
- * base64url, and the cluster checks whether the context belongs to the key.
+ * Converts a causal context from text to the bytes that are sent to the cluster. It drops the random prefix by which a
+ * document's context identifies its read. It checks only that the text is base64url, and the cluster checks whether the
+ * context belongs to the key.
  * @throws ValidationError if `context` is malformed.
  */
 export function contextBytes(context: string): Uint8Array {

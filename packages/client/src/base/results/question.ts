@@ -20,7 +20,10 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
    * not known.
    */
   readonly ancestor: { readonly value: Value | undefined } | undefined;
-  /** The conflicting values, the oldest first. A delete of the whole document comes before all of them. */
+  /**
+   * The conflicting values, the oldest first. A delete of the whole document comes before all of them. If the schema
+   * rejects a document's merged value, the sibling that is shown instead comes last.
+   */
   readonly candidates: readonly {
     /** The conflicting value. It is undefined if these siblings have nothing at the path. */
     readonly value: Value;
@@ -50,8 +53,9 @@ export type Question<T = unknown> =
     : never;
 
 /**
- * The values that resolve conflicts, by path. `undefined` removes what is at the path. The compiler does not check the
- * values for paths inside arrays and `Record` types, because the template types of those paths overlap.
+ * The values that resolve conflicts, by path, as `decide` takes them. `undefined` removes what is at the path. The
+ * compiler does not check the values for paths inside arrays and `Record` types, because the template types of those
+ * paths overlap.
  */
 export type Answers<T = unknown> = {
   readonly [Q in Question<T> as Q["path"]]?: Record<never, never> extends Record<Q["path"], true>

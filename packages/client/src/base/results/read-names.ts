@@ -21,7 +21,8 @@ export const readKinds = {
   /**
    * The first character of a context that a save has returned, if the save's changes were applied to a newer document
    * than the one that the caller had edited. No stored version then has the caller's value, so the rest of the context
-   * is still that of the earlier read. A further save must pass the option `base`, to show what it changes.
+   * is still that of the earlier read. A further save must pass the whole result of this one as the option `base`,
+   * which has that value, so that the owner can tell what the further save changes.
    */
   unstored: "B",
 } as const;
@@ -49,8 +50,8 @@ export function newReadName(kind: ReadKind): string {
 }
 
 /**
- * Returns the random prefix by which a document's context identifies the read that returned it. Undefined if the
- * context has none, as with a bucket from `kv.bucket`.
+ * Returns the random prefix by which a document's context identifies the read or save that returned it, so that a
+ * repeated put with this context is recognized. Undefined if the context has none, as with a bucket from `kv.bucket`.
  */
 export function readNameIn(context: unknown): string | undefined {
   return typeof context === "string" ? NAME.exec(context)?.[0] : undefined;

@@ -104,8 +104,8 @@ export class ReadResult {
   }
 
   /**
-   * The read's causal context. It covers all versions that were read, including tombstones, and is empty if the key was
-   * never written.
+   * The read's causal context. It covers all versions that were read, including tombstones, and is empty if the cluster
+   * has no record of the key.
    */
   get context(): Uint8Array {
     return (this.#context ??= this.#answer.context.slice());
@@ -131,7 +131,10 @@ export class ReadResult {
     return mergeSettingsOf(this.#answer.merging);
   }
 
-  /** If the response leaves out expired versions: the timestamp at which the newest of them was written. */
+  /**
+   * If the response leaves out expired versions: the timestamp at which the newest of them was written. With last write
+   * wins, an older sibling that has not expired must still lose to that version.
+   */
   get expiredStamp(): Stamp | undefined {
     return this.#answer.expiredStamp;
   }
@@ -203,8 +206,9 @@ export class ReadResult {
 
   /**
    * Puts a value back that a member has left out of its response. If this result has a single version, whose value is
-   * empty, it returns a result in which that version has `value`. A member may leave the value out after a write of a
-   * document with `READ_ON_REQUEST`, because the client already has it.
+   * empty, it returns a result in which that version has `value`. A member may leave the value out of the new state
+   * with which it responds to an editor's save (a write with `READ_ON_REQUEST`), because the client has just sent that
+   * value itself.
    */
   withValue(value: Uint8Array): ReadResult {
     const state = this.body.length === 0 ? undefined : decodeState(new Reader(this.#text, this.body));

@@ -7,8 +7,8 @@ export interface Sibling<T> {
   /** The unique ID of the write that created this version, in the form `actor:n`. */
   readonly dot: string;
   /**
-   * When the version was written, in milliseconds since the epoch. It has no influence on conflicts, except with last
-   * write wins.
+   * When the version was written, in milliseconds since the epoch. It does not decide which versions replace which, but
+   * last write wins and some merge rules choose by it.
    */
   readonly timestamp: number;
   /** When the value expires, in milliseconds since the epoch; undefined if it does not. */

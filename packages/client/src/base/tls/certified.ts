@@ -41,8 +41,8 @@ export function readyEvent(socket: object): "connect" | "secureConnect" {
 }
 
 /**
- * Returns the role and the names in the other side's certificate. Returns undefined without TLS, or if no trusted
- * certificate authority has signed it.
+ * Returns the role and the names in the other side's certificate. Returns undefined without TLS, if that certificate is
+ * not trusted, or if it states no clear Kvorum role and name.
  */
 export function certifiedBy(socket: object): Certified | undefined {
   if (!isSecure(socket) || !socket.authorized) return undefined;

@@ -6,7 +6,7 @@ import type { TlsOptions } from "./tls-options.js";
 
 /**
  * Validates the certificates and the key in `options`, and builds Node's TLS context from them.
- * @throws Error if they are damaged, or if members would reject them.
+ * @throws Error if they are damaged, or cannot work, for example because the client's certificate has expired.
  */
 export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureContext {
   const given = (field: "cert" | "key"): PemFile | undefined => {

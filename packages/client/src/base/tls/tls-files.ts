@@ -34,8 +34,9 @@ export type Usage = keyof typeof USAGES;
 
 /**
  * Validates a set of TLS files: that they parse, that the key matches the certificate, and that the chain is complete
- * and valid now. `usages` lists the extended key usages that this side's certificate must allow. It is empty for a
- * client that authenticates with a token, because members ignore that client's certificate.
+ * and valid now. For a client, an incomplete chain only causes a warning. `usages` lists the extended key usages that
+ * this side's certificate must allow. It is empty for a client that authenticates with a token, because members ignore
+ * that client's certificate, and its chain is then not checked.
  * @throws Error that names the file and the reason
  */
 export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], nowMs: number): CheckedTls {

@@ -21,7 +21,8 @@ export class ByteWindow {
 
   /**
    * Waits until `bytes()` more bytes fit within the limit `bytesMax`, reserves them, and returns their number. Pass
-   * that to `leave` afterwards. A value larger than the limit is admitted once nothing else is in flight.
+   * that to `leave` afterwards. Callers are admitted in the order of their arrival. A value larger than the limit is
+   * admitted once nothing else is in flight.
    */
   enter(bytes: () => number): number | Promise<number> {
     const wanted = whole(bytes);
@@ -44,8 +45,8 @@ export class ByteWindow {
   }
 
   /**
-   * Runs `work` when the window has room for `bytes()`, and frees that room afterwards. If there is room now, `work`
-   * starts synchronously, so that the program's next call cannot overtake it.
+   * Runs `work` when the window has room for `bytes()`, and frees that room afterwards. If there is room now and no
+   * earlier call is waiting, `work` starts synchronously, so that the program's next call cannot overtake it.
    */
   async run<T>(bytes: () => number, work: () => Promise<T>): Promise<T> {
     const entered = this.enter(bytes);

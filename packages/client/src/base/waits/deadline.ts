@@ -11,8 +11,8 @@ const SHARED_MARGIN_MS = 50;
 export class Deadline {
   readonly endMs: number;
   /**
-   * Whether the timeout is the default, and was not set by the program. A request may then exceed the timeout for as
-   * long as a large value is in transit.
+   * Set by calls on documents if the timeout is the default, and was not set by the program. Their requests may then
+   * exceed it by the time that a slow network takes, for example to connect or to transfer a large value.
    */
   mayGrow = false;
 

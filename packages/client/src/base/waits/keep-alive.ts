@@ -11,8 +11,8 @@ import { realTime } from "#platform";
  */
 const LOOK_MS = 20;
 /**
- * Whether this runs in a web page. A page needs no keep-alive timer, because it does not exit by itself, and a watch
- * would make the timer run all day.
+ * Whether this runs in a web page. A Node.js process needs a timer that keeps it from exiting while a call is pending.
+ * A page does not exit by itself, and a watch would make that timer run all day.
  */
 const IS_PAGE = "document" in globalThis && !("process" in globalThis);
 
@@ -32,8 +32,8 @@ export class KeepAlive {
   constructor(readonly isNeeded: () => boolean) {}
 
   /**
-   * Keeps the process alive until `isNeeded` returns false. Call it whenever a call begins to wait. All pending calls
-   * share one timer.
+   * Keeps the process from exiting until `isNeeded` returns false, which the client's sockets do not, because they are
+   * unreferenced. Call it whenever a call begins to wait. All pending calls share one timer.
    */
   begin(): void {
     if (IS_PAGE) return;

@@ -11,19 +11,23 @@ import { nextTurn } from "#platform";
 import type { ItemKey } from "../key.js";
 
 /**
- * What one request reads: a key, an item, or more. A list of a whole bucket has no `key`, and a range query has no
- * `sort`.
+ * What one request reads, which is compared with what a live query watches. A list of a whole bucket has no `key`, and
+ * a range query has no `sort`.
  */
 export type Read = { readonly bucket: string } & Partial<ItemKey>;
 
 /**
- * After an event loop task has resumed a live query's function, reads are attributed to that function for this many
+ * A live query runs a function of the program again after each change, and warns if that reads data which it does not
+ * watch. After an event loop task has resumed such a function, reads are attributed to that function for this many
  * successive microtasks. There is no event for the end of a task's microtasks, so they are counted. This many are
  * enough to list a few hundred items.
  */
 const MICROTASKS_MAX = 4_000;
 
-/** The execution of a live query's function to which the event loop's current task belongs, if any. */
+/**
+ * The execution of a live query's function to which the event loop's current task belongs, if any. Reads that start now
+ * are reported to it, so that the query can warn of reads of data that it does not watch.
+ */
 let current: Run | undefined;
 
 class Run {
@@ -61,7 +65,10 @@ async function runTaskOf(run: Run): Promise<void> {
   current = undefined;
 }
 
-/** Runs `work`, and calls `onRead` for each read that it makes through a client. */
+/**
+ * Runs `work`, and calls `onRead` for each read that it makes through a client. Once `work` has awaited anything other
+ * than a client's request, such as a timer, its further reads go unnoticed.
+ */
 export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (read: Read) => void): Promise<R> {
   const run = new Run(onRead);
   await run.resumeAfter(Promise.resolve());
@@ -79,8 +86,8 @@ export function isTracking(): boolean {
 
 /**
  * Wraps a request, or a wait that precedes one. If a live query's function has started it, this reports `reads` to the
- * query, and makes sure that the function is still tracked after it has awaited the result. Otherwise it returns `work`
- * unchanged.
+ * query, which warns of those that it does not watch. It also makes sure that the reads which the function makes after
+ * awaiting the result are still detected. Otherwise it returns `work` unchanged.
  */
 export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
   if (current === undefined) return work;

@@ -7,14 +7,14 @@ import { realTime } from "#platform";
 
 /**
  * When a test's fake time has passed a call's deadline, the call does not time out at once, because it may not have had
- * a chance to run. It first gets this many real timer ticks, of `GRACE_TURN_MS` each, in which to finish.
+ * a chance to run. The call first gets this many real timer ticks, of `GRACE_TURN_MS` each, in which to finish.
  */
 const GRACE_TURNS = 20;
 const GRACE_TURN_MS = 10;
 
 /**
  * The total time that waits have skipped because a test's fake timer ended them early. `now()` adds it to the real
- * time.
+ * time, so that a deadline has really passed when its timer fires.
  */
 let skippedMs = 0;
 
@@ -36,7 +36,10 @@ const RealDate = Date;
  */
 export const sleep = {
   totalMs: 0,
-  /** The wall clock minus the monotonic clock, at the last call of `sleptMs`. */
+  /**
+   * The wall clock minus the monotonic clock, at the last call of `sleptMs`. If that difference jumps by the next call,
+   * the machine was suspended in between.
+   */
   leadMs: Infinity,
   /** Returns the total time for which the machine has been suspended. The simulator replaces this function. */
   sleptMs(monotonicMs: number): number {
@@ -47,7 +50,10 @@ export const sleep = {
   },
 };
 
-/** Milliseconds of real time, on a clock that never goes back and also runs during sleep. */
+/**
+ * Milliseconds on a clock that never goes back, ignores a test's fake timers, and also counts the time for which the
+ * machine was suspended.
+ */
 export function realNow(): number {
   const monotonicMs = realTime.now();
   return monotonicMs + sleep.sleptMs(monotonicMs);

@@ -6,14 +6,14 @@
 import { ByteWindow } from "./byte-window.js";
 
 /**
- * The initial limit on a bulk call's bytes of writes in flight, as a fraction of the largest limit (`bytesMax`). The
- * limit never shrinks below the fraction `LEAST_SHARE`.
+ * The initial limit on the bytes of writes that a bulk call such as `putMany` has in flight, as a fraction of the
+ * largest limit (`bytesMax`). The limit never shrinks below the fraction `LEAST_SHARE`.
  */
 const FIRST_SHARE = 1 / 4;
 const LEAST_SHARE = 1 / 8;
 /**
- * A write that takes this much longer than the bulk call's fastest write so far is assumed to have waited in a member's
- * queue, and lowers the limit on bytes in flight.
+ * A write that takes this much longer than the fastest write so far of the same bulk call, such as `putMany`, is
+ * assumed to have waited in a member's queue, and lowers the limit on bytes in flight.
  */
 const QUEUED_MS = 500;
 

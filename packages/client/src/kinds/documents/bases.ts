@@ -14,7 +14,9 @@ import type { BaseOption, SaveBase } from "../../options/documents.js";
 
 /**
  * Makes a result usable as the option `base` of a later `put`, by attaching the JSON (`bytes`) that its value had when
- * it was returned. The result stays a plain object: the JSON is returned by a `toJSON` that is not enumerable.
+ * it was returned. The result stays a plain object: the JSON is returned by a `toJSON` that is not enumerable. That
+ * adds the field `json` to a JSON copy of the result, unless a schema hides or changes a part of the stored value, or
+ * is asynchronous.
  */
 export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array): R {
   const json = textOf(bytes);
@@ -33,7 +35,10 @@ export interface Followed {
    * no document.
    */
   readonly context: string | null | undefined;
-  /** The JSON of the value as it was read, if the program has passed the read's result as the option `base`. */
+  /**
+   * The JSON of the value as it was read, which shows what the write changes. It can only be set if the program has
+   * passed the read's result as the option `base`.
+   */
   readonly json?: Uint8Array | undefined;
 }
 
@@ -58,7 +63,8 @@ export function followedBy(
 /**
  * Whether the value that the schema shows the program equals the stored `json`, so that a result may carry that JSON. A
  * copy of a result may travel to a browser and back, so it must neither reveal a field that the schema hides, nor let
- * the browser set one. If this is false, a put that is based on the result uses only its context.
+ * the browser set one. It is false too if the schema throws or is asynchronous. If it is false, a put that is based on
+ * the result uses only its context.
  */
 function isShownAsStored(codec: Codec<unknown>, json: string): boolean {
   try {

@@ -17,8 +17,9 @@ export type Answered = readonly (readonly [path: string, value: unknown])[];
 
 /**
  * Converts the values that the program has passed to `decide` from the form that the schema shows into the form that is
- * stored. A value that equals one of the conflicting values has the stored form already. Any other is treated as an
- * edit of what the document showed at its path.
+ * stored. A value that equals one of the conflicting values has the stored form already. A new value is treated as an
+ * edit of what the document showed at its path, so that the stored fields which the schema hides are kept. Removals,
+ * and answers about the order of a list, are passed on unchanged.
  */
 export async function storedAnswers<T>(
   codec: Codec<T>,
@@ -39,8 +40,9 @@ export async function storedAnswers<T>(
 }
 
 /**
- * Checks the document that would result from resolving conflicts. `decision` is the encoded list of paths and values,
- * as it will be sent. Paths that have no conflict are skipped here, and the cluster checks them.
+ * Checks against the schema, which the cluster does not know, the document that would result from resolving conflicts.
+ * `decision` is the encoded list of paths and values, as it will be sent. Paths that have no conflict are skipped here,
+ * and the cluster checks them.
  * @throws ValidationError if the schema rejects the result.
  */
 export async function checkDecision<T>(

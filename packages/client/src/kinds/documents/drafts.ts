@@ -49,7 +49,7 @@ export function writtenContext<C>(context: C): C | string {
 /**
  * If `context` comes from an update that shared its write with later updates, returns that update's result and the
  * value that was really written. Undefined for an ordinary context.
- * @throws ConditionFailedError if this process does not remember them.
+ * @throws ConditionFailedError if the context is of such an update, but this process does not remember the two values.
  */
 export function draftOf(context: unknown): Draft | undefined {
   return isOfDraft(context) ? (recall(context, "draft") ?? refuseDraft()) : undefined;
@@ -63,9 +63,11 @@ export function refuseDraft(changed = "the document"): never {
 }
 
 /**
- * A three-way merge: applies the changes from `seen` to `edited` to the value `written`.
- * @throws ConditionFailedError if they conflict with the changes from `seen` to `written`, unless `decide` resolves
- * that.
+ * Rebases an edit of a value that was never stored. `seen` is the result of an update that shared its write with later
+ * updates, `written` is what that write stored, and `edited` is the program's edit of `seen`. A three-way merge applies
+ * the changes from `seen` to `edited` to the value `written`.
+ * @throws ConditionFailedError if those changes conflict with the changes from `seen` to `written`, unless `decide`
+ * resolves that.
  */
 export function rebased(
   { seen, written, rules }: Draft,

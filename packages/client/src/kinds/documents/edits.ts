@@ -55,9 +55,9 @@ export class Editing<T> {
   ) {}
 
   /**
-   * Carries out `put`. The context of each read begins with a random ID (the read's *name*). If the call has such a
-   * context and no idempotency key, that ID serves as the key, so sending the same put again applies it only once
-   * (I1680).
+   * Carries out `put`. The client begins the context of each read of a document with a random ID (the read's *name*).
+   * If the call has such a context and no idempotency key, the write's idempotency key is derived from that ID, so
+   * sending the same put again applies it only once (I1680).
    */
   async put(value: T, options: SaveOptions): Promise<Written> {
     const { steps } = this;
@@ -68,9 +68,9 @@ export class Editing<T> {
     const isNamed = readName !== undefined && options.idempotencyKey === undefined;
     const operationId = isNamed ? saveIdOf(steps.transport.primitives, readName) : undefined;
     const token = withoutReadName(context);
-    // The owner must know the value that this put has edited. The versions that were read tell it more than the
-    // `base`'s JSON does, so that JSON is sent only if this process no longer has the versions, or if no stored version
-    // has that value.
+    // To tell what this put changes, the owner must know the value that the program has edited. Normally the put
+    // carries the versions that were read, which this process has cached with their change records. The plain JSON from
+    // the option `base` is sent only if they are no longer cached, or if no stored version has the edited value.
     const needsBase = readName?.[0] === readKinds.unstored || recall(token, "state") === undefined;
     try {
       return token === null || token === "" || readName?.[0] === readKinds.nothing
@@ -98,9 +98,10 @@ export class Editing<T> {
     // The value to patch if the document is missing: the option `initial`, with the schema's defaults filled in.
     const firstValue = async (): Promise<Typed | undefined> =>
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
-    // Run the patch in the client, as an update, unless the document has conflicts. An update sends only the resulting
-    // value, from which the owner could not tell that the patch assigns a conflicting path, and so resolves its
-    // conflict.
+    // If possible, run the patch in the client, as an update, which writes exactly the value that the schema has
+    // validated. That is not done if the patch is invalid, has options that an update lacks, or the document has
+    // conflicts. An update sends only the resulting value, from which the owner could not tell that the patch assigns a
+    // conflicting path, and so resolves its conflict.
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
       const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
@@ -123,8 +124,9 @@ export class Editing<T> {
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
     const view = this.#hasSchema ? await this.steps.viewOf(await this.#read(options), this.deadline) : undefined;
-    // Decode the current value before the write. The write's result is decoded too, and if the schema rejected the
-    // value only then, the call would fail although it has changed the expiry.
+    // Decode the current value before the write, only to fail early if the schema rejects it. The write's result is
+    // decoded too, and if the schema rejected the value only then, the call would fail although it has changed the
+    // expiry.
     if (view !== undefined) await this.steps.decoded(view, this.deadline);
     return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
   }
@@ -172,7 +174,8 @@ export class Editing<T> {
       return send(bytes);
     }
     // The schema rejects the value that merging the siblings gives, and the client has shown that as a conflict. The
-    // cluster has no schema, and so does not know of this conflict. It is resolved by a put that replaces all versions.
+    // cluster has no schema, and so does not know of this conflict. So it is resolved by writing a whole value,
+    // normally with a put that replaces all versions.
     if (entries.some(([path, value]) => path !== "" || value === undefined))
       throw new ValidationError(
         "bad-parameter",
@@ -180,7 +183,8 @@ export class Editing<T> {
       );
     const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
     await accepted(steps.codec, whole, deadline);
-    // If one of the concurrent versions is a delete, a put would leave the conflict with it open. Send a `decide` then.
+    // If one of the concurrent versions is a delete, a put would leave the conflict between the value and that delete
+    // unresolved. So send the whole value as a `decide`, which resolves that conflict too.
     if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
@@ -188,7 +192,8 @@ export class Editing<T> {
 
   /**
    * Writes a document that the caller has found missing, so the write replaces no version. It first reads from any one
-   * replica, only to learn the bucket's merge rules, which the change record needs.
+   * replica, only to learn the bucket's merge rules, which the change record needs. If the value may contain a list, it
+   * also reads after the write.
    */
   async #create(
     given: T,
@@ -202,8 +207,9 @@ export class Editing<T> {
     if (first instanceof Promise) given = copyWithOrigins(given);
     const initial = (first instanceof Promise ? await first : first)?.bytes;
     const value = await steps.encoded(given, undefined, deadline, initial && { bytes: initial });
-    // A write may succeed where this read fails, so go on without a change record then. Fewer parts of the value are
-    // then merged automatically with concurrent writes, but no change is lost.
+    // The write may succeed although this read fails, so ignore its error. The merge rules are then unknown, and the
+    // write is sent without a change record. Fewer parts of the value are merged automatically with concurrent writes,
+    // but no change is lost.
     const readAny = (): Promise<ReadResult | undefined> =>
       this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
     const read = await readAny();
@@ -222,7 +228,8 @@ export class Editing<T> {
 
   /**
    * Writes `value` as an edit of the document as it was in the read that returned `options.context`. Without a context,
-   * it replaces the document. `json` is the value of that read, if it must be sent along.
+   * it replaces the document. `json` is the value of that read. It is given only if the owner could not otherwise tell
+   * what the edit has changed, and is then sent with the write.
    */
   async #save(
     value: T,
@@ -269,8 +276,9 @@ export class Editing<T> {
   }
 
   /**
-   * Sends a write, and returns the whole document as it is afterwards. The caller has then seen every version that the
-   * returned context covers.
+   * Sends a write, and returns the whole document as it is afterwards, including concurrent changes, or undefined if it
+   * then has no value. The caller has so seen every version that the returned context covers, and a later write with
+   * that context replaces nothing unseen.
    */
   async #write(edit: Edit, options: PutOptions): Promise<Document<T> | undefined> {
     const { steps, key, deadline } = this;

@@ -9,11 +9,11 @@ import type { Held, Initial } from "../../calls/updating/target.js";
 import { after } from "../../base/waits/after.js";
 
 /**
- * Returns a function that encodes `value` as the initial value, or undefined if there is no `value`. The encoding
- * leaves out defaults that differ each time, such as random IDs. So each document generates its own, and clients that
- * create one concurrently start from the same bytes.
- * @throws ValidationError if a synchronous codec rejects the value. Otherwise the mistake would stay hidden until a key
- * is missing.
+ * Returns a function that encodes the option `initial` (`value`), from which the edits of a missing document start, or
+ * undefined if there is no `value`. The encoding leaves out the schema's defaults that differ each time, such as random
+ * IDs. So each document generates its own, and clients that create one concurrently start from the same bytes.
+ * @throws ValidationError if a synchronous codec rejects the value. It is checked right here, because the mistake would
+ * otherwise stay hidden until a key is missing.
  */
 export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | undefined {
   if (value === undefined) return undefined;

@@ -10,8 +10,8 @@ import { shownBy, type View } from "./view.js";
 /**
  * For a put of `written` after a read that showed only one version (`view`), because the schema rejects the merged
  * value. Returns the dot of that version if the put should replace only it, and keep its siblings. Returns undefined if
- * the put replaces all versions. That is the case if `written` changes a part that the other versions have changed too,
- * because the caller has then merged them by hand.
+ * the put replaces all versions that were read. That is the case after an ordinary read, and also if `written` changes
+ * a part that the other versions have changed too, because the caller has then merged them by hand.
  */
 export function editedAlone(read: ReadResult, view: View | undefined, written: Uint8Array): string | undefined {
   if (view?.only === undefined) return undefined;

@@ -32,14 +32,15 @@ import type { Document } from "../../options/documents.js";
 import { documentOf, valueIn, viewOf, type View } from "./view.js";
 
 /**
- * The bytes of a frame that are reserved for everything in a write request except its value and the versions that were
- * read.
+ * The bytes of a frame that are reserved for the small fields of a document's write, such as its key and context. The
+ * rest is for the values in the request, and for the versions that were read, which are left out if they do not fit.
  */
 const FRAME_SPARE_BYTES = 256 * 1024;
 /**
- * An editor's save normally sends the versions that it has edited only if the owner lacks them and asks for them. A
- * page that is unloading could not respond to that, so it sends them with the save, if they have at most this many
- * bytes. Larger ones could keep the page from sending its remaining values before it is gone.
+ * An editor keeps a document open, and saves the program's changes in the background. Soon after a read or an earlier
+ * save, it sends the versions that it has edited only if the owner lacks them and asks for them. A web page that is
+ * unloading could not respond to that, so it sends them with the save, if they have at most this many bytes. Larger
+ * ones could keep the page from sending its remaining values before it is gone.
  */
 const LAST_STATE_BYTES_MAX = 4 * 1024;
 
@@ -60,8 +61,8 @@ interface Saving {
   readonly from: { readonly context: string; readonly read: ReadResult };
   readonly idempotencyKey: string;
   /**
-   * Set if this save edits the value of an earlier save that has no response yet. It is that save's idempotency key,
-   * and `from` is then what that save started from.
+   * Set if this save edits the value of an earlier save that has no response, and so no context, yet. It is the earlier
+   * save's idempotency key, by which the owner finds that write. `from` is then what the earlier save started from.
    */
   readonly follows?: string | undefined;
 }
@@ -90,8 +91,8 @@ export class DocumentSteps<T> implements Target<T> {
 
   /**
    * Reads a key. `turn` is given only for the read of an update, and says for how long the update has been losing races
-   * against other writes (`lostForMs`). Such a read may wait behind other updates of the key on one node, so it is not
-   * hedged.
+   * against other writes (`lostForMs`). Such a read may wait behind other updates of the key on one node, so it ignores
+   * the option `hedge`, which would send it to a second node after a fixed delay.
    */
   async read(
     key: Key,
@@ -147,11 +148,12 @@ export class DocumentSteps<T> implements Target<T> {
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     const context = contextText(done.context);
-    // If a put returns the same context that it was given, that context still stands for the earlier read, and not for
-    // this write. What is remembered under it must then not be replaced.
+    // A put returns the same context that it was given if the owner has applied its changes to a newer document, so
+    // that no stored version has the caller's value. That context still stands for the earlier read, so the versions
+    // that are cached under it must not be replaced.
     if (action === "put" && context === options.context) return done;
-    // Remember the key's versions after this write. A later put with this write's context sends them along, because the
-    // owner needs them to tell what that put has changed, and may no longer have them.
+    // Remember the key's versions after this write. A later put with this write's context normally sends them along,
+    // because the owner needs them to tell what that put has changed, and may no longer have them.
     rememberState(context, done.after);
     if (action === "put" || action === "update")
       rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);
@@ -159,9 +161,11 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Sends an editor's save. `isRecent` says that the state which the save edits was the newest a moment ago, so the
-   * owner probably still has it. The save is then sent without that state, and sent again with it only if the owner
-   * asks for it (I1253).
+   * Sends one save of an editor, the object that keeps a document open and writes its changes in the background.
+   * `isRecent` says that the state which the save edits was the newest a moment ago, so the owner probably still has
+   * it. The save is then sent without that state, and sent again with it only if the owner asks for it (I1253). The
+   * exceptions are a save that starts from the option `initial`, and one with a small state from a page that is
+   * unloading.
    */
   async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
     const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
@@ -184,8 +188,9 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Saves a document that the editor has found missing, with a write that replaces no version. Its change record needs
-   * the bucket's merge rules, which came with the read in `from`.
+   * Saves a document that an editor has found missing, with a write that replaces no version. Its change record needs
+   * the bucket's merge rules, which came with the read in `from`. The response to such a write lacks the key's new
+   * state, so the key is read afterwards.
    */
   async #create(key: Key, { bytes: value, contentType }: Edit, { from, idempotencyKey }: Saving): Promise<Edited> {
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
@@ -195,8 +200,8 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Sends an editor's delete. It is safe to repeat at any time, because it removes only the versions that its context
-   * covers.
+   * Sends the delete of a document that the program has open in an editor. The request is safe to repeat at any time,
+   * because it removes only the versions that its context covers.
    */
   async delete(key: Key, context: string): Promise<void> {
     await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));

@@ -21,8 +21,9 @@ export class DocumentRequests implements Requests {
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   readonly #ifExists: boolean;
   /**
-   * The key and context of this update's last read, if that followed a lost race. After such a read the owner makes
-   * other updates of the key wait until this one has sent its write, so `release` must tell it if no write follows.
+   * The key and context of this update's last read, if that read was retried or followed a lost race, in which another
+   * write came between the update's read and its write. After such a read the owner makes other updates of the key wait
+   * until this one has sent its write, so `release` must tell it if no write follows.
    */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 
@@ -36,7 +37,8 @@ export class DocumentRequests implements Requests {
     this.#quorums = { r, w, sloppy };
     this.#ifExists = options.ifExists === true;
     // Queued updates of a key share one read and one write only if their `sharing` lists have equal elements. The list
-    // has the transport, because that of a session (`kv.session()`) must see each of the session's reads and writes.
+    // includes the transport, because each session (`kv.session()`) has a transport of its own, which must see all of
+    // the session's requests in order to guarantee read-your-writes.
     this.sharing = [steps.transport, r, w, sloppy, this.#ifExists];
   }
 
@@ -48,8 +50,9 @@ export class DocumentRequests implements Requests {
   }
 
   /**
-   * Lets the updates that wait at the owner proceed if this one writes nothing, because every `change` function has
-   * thrown. It sends an empty update for that. If the request fails, the owner stops waiting after a timeout.
+   * After a read that followed a lost race, the owner makes other updates of the key wait for this one's write. If no
+   * write follows, for example because every `change` function has thrown, this sends an empty update, which lets them
+   * proceed. If that request fails, the owner stops waiting after a timeout.
    */
   release(): void {
     if (this.#turn === undefined) return;
@@ -112,7 +115,7 @@ export class DocumentRequests implements Requests {
         const asWritten = (): Document<unknown> => documentOf(steps.codec, value, alone, ownTrace);
         try {
           // The last of the updates that share the write returns what a read would, including concurrent versions of
-          // other writers (I923).
+          // other writers (I923). The earlier ones return the value that their own function has produced.
           const found =
             isLast && view !== undefined
               ? steps.foundOf(after, caller.deadline, ownTrace)

@@ -45,7 +45,7 @@ export interface View extends Held {
 
 /**
  * Merges the versions of a read into one value. Undefined if the key has no value.
- * @throws ValidationError if no version is JSON.
+ * @throws ValidationError if the versions cannot be shown as a document, because none is JSON.
  */
 export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<View> | undefined {
   const { siblings, contextText: version } = read;
@@ -77,8 +77,9 @@ export function shownBy({ versions, deletes, merging }: ReadResult): ShownDocume
 }
 
 /**
- * Returns `merged` if the schema accepts it. But changes that are each valid may be invalid together. This then returns
- * the newest valid version instead, with one conflict at the root that lists all versions.
+ * Returns `merged`, the merge of the read's siblings, if the schema accepts it. But changes that are each valid may be
+ * invalid together. This then returns the newest valid sibling instead, or still `merged` if none is valid, with one
+ * conflict at the root that lists the siblings.
  */
 async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View): Promise<View> {
   if (await isAccepted(codec, merged)) return merged;
@@ -101,7 +102,8 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
       ...writerField(each.origin.writer),
     });
   }
-  // By convention, the conflicting value that is shown comes last.
+  // Move the sibling that is returned as the document's value to the end of the conflicting values. In every conflict,
+  // programs find the value that they were shown in the last place.
   candidates.push(...candidates.splice(shownAt, 1));
   return { ...view, questions: [{ path: "", kind: "conflict", ancestor: undefined, candidates }] };
 }

@@ -49,8 +49,9 @@ interface SentPatch {
   readonly old: Typed | undefined;
   readonly idempotencyKey: string | undefined;
   /**
-   * Writes `start` to the key. It is called before the patch is sent, if the patch must be applied to a value other
-   * than the stored one (`old`), because the schema has migrated that or added defaults.
+   * Writes `start`, the stored value (`old`) after the schema has migrated it or added defaults. It is called before
+   * the patch is sent, and only if the schema has changed something. The owner knows no schema, and would otherwise
+   * apply the patch to `old`.
    */
   readonly storeStart: (start: Typed) => Promise<unknown>;
 }
@@ -58,16 +59,18 @@ interface SentPatch {
 const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
 
 /**
- * Remembers the patches with an idempotency key that have passed the schema's validation. If the program repeats such a
- * call, the patch must not be validated again, because the stored value may already contain its result. Each entry is
- * the patch to send if the schema has added defaults to it, and otherwise `true`.
+ * Remembers recent patches with an idempotency key that have passed the schema's validation. If the program repeats
+ * such a call, the patch must not be validated again, because the stored value may already contain its result. Each
+ * entry is the patch to send if the schema has added defaults to it, and otherwise `true`.
  */
 const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
 
 /**
- * Validates a patch that an owner will apply, and returns the bytes to send, to which the schema may have added
- * defaults. The check is not atomic with the patch, so another write can come in between. If the patch cannot be
- * applied at all, it is returned unchanged, and the cluster reports the error.
+ * Applies a patch to the value that was read (`old`), and has the schema validate the result, before the patch is sent
+ * to an owner. If the schema migrates `old` or adds defaults to it, that value is stored first (`storeStart`). Returns
+ * the patch's bytes to send, to which the schema may have added defaults. The check is not atomic with the patch, so
+ * another write can come in between. If the patch cannot be applied at all, it is returned unchanged, and the cluster
+ * reports the error.
  */
 export async function preparePatch<T>(
   place: Place<T>,
@@ -94,7 +97,8 @@ export async function preparePatch<T>(
 /**
  * Returns a form of `start` that the schema accepts, so that it can be stored before the patch is sent. `start` is the
  * stored value after the schema's migration, with the defaults that the patch needs. It may lack required fields that
- * only the patch sets. It then gets those fields here, and the patch later sets them again, which does no harm.
+ * only the patch sets. If the schema rejects it, the patch is applied to it here, but without its increments and its
+ * changes to sets. The real patch later sets the same fields again, which does no harm.
  */
 async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed, deadline: Deadline): Promise<Typed> {
   try {
@@ -121,7 +125,10 @@ function withoutCounting(patch: PatchBody): PatchBody {
   return { ...patch, bytes: utf8(printJson(body)) };
 }
 
-/** Whether a patch with these options can run as an `update`, which supports neither `idempotencyKey` nor `expires`. */
+/**
+ * Whether the client can apply a patch with these options itself, instead of sending it to an owner. It would run as an
+ * `update`, which supports neither `idempotencyKey` nor `expires`.
+ */
 export function fitsUpdate({ idempotencyKey, expires }: PatchOptions): boolean {
   return idempotencyKey === undefined && expires === undefined;
 }
@@ -168,7 +175,7 @@ type Start = Typed & Patchable;
 
 /**
  * Asks the schema for the value to which the patch must be applied: `old`, migrated and with the defaults that the
- * patch needs. Returns undefined without a schema, and for a value that is not JSON.
+ * patch needs. A missing value counts as `{}`. Returns undefined without a schema, and for a value that is not JSON.
  */
 export function patchStart<T>(
   place: Place<T>,

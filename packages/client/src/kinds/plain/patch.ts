@@ -95,8 +95,9 @@ export async function patched<T>(
   }
   const writing = { ...writingOf(each, versions.options, type), patch: { r }, ifVersion: ifExists ? "*" : undefined };
   const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
-    // The node's error only names the paths in conflict. Read and merge the key here, which finds the same conflicts,
-    // and throws a ConflictError with everything that the program needs to resolve them.
+    // The owner could not merge the key's siblings, and its error only names the paths in conflict. So read and merge
+    // the key here. If the conflicts still exist, that throws a ConflictError with everything that the program needs to
+    // resolve them.
     if (error instanceof KvorumError && error.code === "siblings" && error.effect === "none") {
       const reading = readingOf({ r, sloppy, signal, timeout: deadline.left("write") }, versions.options);
       const read = await transport.get(name, key, { ...reading, isNextStep: true });
@@ -133,8 +134,9 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
 }
 
 /**
- * Runs `decode` on the value that a patch has produced. If that fails, the error gets the `effect` "unknown" instead of
- * "none": the patch has been applied, so the program must not think that it can safely send it again.
+ * Runs `decode` on the value that a patch or another write has produced. If that fails, the error gets the `effect`
+ * "unknown" instead of "none": the write has been applied, so the program must not think that it can safely send it
+ * again.
  */
 export async function afterPatch<T>(decode: () => T | Promise<T>): Promise<T> {
   try {

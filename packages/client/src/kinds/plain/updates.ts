@@ -24,8 +24,9 @@ import { decoded, encoded, encodedEdit, isThenable } from "../../calls/values.js
 import { Versions, type Current } from "./versions.js";
 
 /**
- * The per-key queues of updates. All clients of the process share them, because a {@link Counter} has one entry for
- * each process, and two concurrent updates of that entry would lose an increment.
+ * The per-key queues of updates. All clients of the process share them, so that the process never runs two updates of a
+ * key concurrently. A {@link Counter} relies on that: its value has one total for each process, and two concurrent
+ * updates of that total would lose an increment.
  */
 const lines = new UpdateLines();
 const NO_BYTES = new Uint8Array(0);
@@ -41,11 +42,15 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   readonly needsOutput: boolean = true;
   /**
    * The key's value with its siblings resolved, if this update has read the key itself. It is undefined if the key had
-   * no value, or if the update continues from the result of the previous update in the key's queue.
+   * no value, if the schema has rejected the value, or if the update continues from the result of the previous update
+   * in the key's queue.
    */
   protected current: Current<T> | undefined;
   #source: Source | undefined;
-  /** The expiry of the value that was passed to this update's `change` function. */
+  /**
+   * The expiry of the value that was passed to this update's `change` function. The update's result reports it, unless
+   * the update sets a `ttl`.
+   */
   #expires: number | undefined;
 
   constructor(
@@ -92,7 +97,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     const read = await versions.read(key, { signal, r, sloppy, hedge, timeout: deadline.left("turn") });
     const resolve = this.asked.resolve ?? this.options.resolve ?? unresolvable;
     const basis = versions.basisOf(read, resolve);
-    // Cache the read, because a ConflictError would give its context to the program, which may then write with it.
+    // If the siblings cannot be resolved, a ConflictError gives this read's context to the program, which may then
+    // write with it. Cache the read, because that write's change record is computed from it.
     if (read.siblings.length > 1) versions.remember(basis);
     let current: Current<T> | undefined;
     try {
@@ -111,8 +117,9 @@ export class BucketUpdate<T> implements Target<T>, Requests {
         expires: current.found.expires,
       },
       // Decides which queued updates may use this read and share its write. The first must be the one that has read,
-      // because another may have a different resolver. Further updates may join, unless the key was never written. All
-      // but the last of them return the context of the read, and such a key has none.
+      // because another may have a different resolver. Further updates may join only if the read has a context, which
+      // it lacks if the key was never written. The reason is that all but the last update of a shared write return the
+      // read's context to their callers.
       admits: ({ requests }, isFirst) => (isFirst ? requests === this : version !== ""),
       write: (held, options, within) => this.write(key, basis, held, options, within),
     };
@@ -156,9 +163,9 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   }
 
   /**
-   * Writes `held`, the result of one or more queued updates, with the context of the read in `basis`. If a slow
-   * `change` function has split these updates into several writes, `after` is the context of the previous write, and is
-   * used instead.
+   * Writes `held`, the result of one or more queued updates, with the context of the read in `basis`. If a `change`
+   * function waits for I/O, the updates before it are written first, so one read can be followed by several writes.
+   * `after` is then the context of the previous write, and is used instead of the read's.
    */
   protected async write(
     key: Key,
@@ -226,7 +233,8 @@ export class BucketTouch<T> extends BucketUpdate<T> {
     const { w, sloppy, signal, explain, ttl } = this.asked;
     const done =
       current && (await versions.writeBack(key, basis, current, { signal, w, sloppy, explain, ttl }, within));
-    // If a delete came between the read and the write, the key has no version left, and `touch` returns undefined.
+    // `touch` returns undefined if the read found no value, or if the key has none after the write (`siblings` is 0).
+    // The latter happens if a delete came in between, because a touch loses to a concurrent delete.
     return { written: held, trace: done?.trace, resultOf: () => (done?.siblings ? writtenOf({}, done) : undefined) };
   }
 }

@@ -33,7 +33,7 @@ import { decoded, decodedSiblings, encoded, encodedEdit, resolved } from "../../
 /** The outcome of decoding and resolving a read: the result for the program, and where its value came from. */
 export interface Current<T> {
   readonly found: Resolved<T>;
-  /** The versions that the value stems from. */
+  /** The siblings from which the resolver has made the value. They determine its content type and its expiry. */
   readonly sources: readonly RawSibling[];
   /**
    * The stored form of the value: the bytes of the sibling that the resolver has chosen, or of the merge. These bytes
@@ -80,8 +80,8 @@ export class Versions<T> {
   }
 
   /**
-   * Caches a read whose context is given to the program. If the program writes with that context, the client computes
-   * the change record from the cached read.
+   * Caches a read whose context is given to the program, if the bucket's values are JSON or text. If the program writes
+   * with that context, the client computes the change record from the cached read.
    */
   remember(basis: Basis): void {
     if (this.#isRecorded) rememberRead(basis);
@@ -103,8 +103,9 @@ export class Versions<T> {
   }
 
   /**
-   * Decodes a read and resolves its siblings into one value. Returns undefined if the key has no value. It is
-   * synchronous if the codec is, as nearly all are.
+   * Decodes a read and resolves its siblings into one value. Returns undefined if the key has no value, or if the
+   * resolver lets a concurrent delete or an expired version win. It returns no promise unless the codec is
+   * asynchronous, which few are.
    */
   resolvedOf(key: Key, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> | undefined {
     const { siblings } = read;
@@ -137,17 +138,19 @@ export class Versions<T> {
     const given = this.#encoded(key, value, options, deadline);
     if (!(given instanceof Promise)) return this.send(key, given, writing, basis);
     return given.then((bytes) => {
-      // Look for the cached read again. Encoding with a schema may have read the key, and found exactly the state that
-      // the context stands for.
+      // The write's change record is computed from the read that returned its context. If that read was not cached
+      // before encoding (`basis`), look again: encoding with a schema may have read the key, and found exactly the
+      // state that the context stands for.
       const read = basis ?? (this.#isRecorded ? recentRead(options.context) : undefined);
       return this.send(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, read);
     });
   }
 
   /**
-   * Writes the resolved value of a read again, for `touch` and the option `writeBack`. The write is marked as a touch,
-   * so that it loses to a concurrent delete. It reuses the stored bytes, which may contain fields that the codec drops,
-   * unless the resolver has produced a different value.
+   * Writes the resolved value of a read again: to change its expiry (`touch`), or to replace the siblings with it (the
+   * option `writeBack`). The write is marked as one that changes nothing, so that it loses to a concurrent delete. It
+   * reuses the stored bytes, which may contain fields that the codec drops, unless the resolver has produced a
+   * different value.
    */
   async writeBack(
     key: Key,
@@ -177,7 +180,7 @@ export class Versions<T> {
 
   /**
    * Sends a put of encoded bytes. `basis` is the read whose context is in `writing`, and is used to compute the change
-   * record. Without it, the coordinator computes the record if it can.
+   * record of a JSON or text value. Without `basis`, the coordinator computes the record if it can.
    */
   send(
     key: Key,

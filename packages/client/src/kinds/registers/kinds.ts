@@ -37,9 +37,9 @@ export class ConsistentKinds extends BucketKinds {
 
   /**
    * Whether the bucket has been deleted. Call it after a strongly consistent read of `keys` has failed with
-   * `kind-fixed`. A deleted bucket is eventually consistent and empty, so this tries eventually consistent reads of the
-   * same keys. It returns false if those reads find a value, or if they are rejected too, because some member still
-   * knows the bucket as strongly consistent.
+   * `kind-fixed`, which says that the bucket is not strongly consistent. A deleted bucket is eventually consistent and
+   * empty, so this tries eventually consistent reads of the same keys. It returns false if those reads find a value, or
+   * if they are rejected too, because some member still knows the bucket as strongly consistent.
    */
   async isDeleted(bucket: string, keys: readonly string[], deadline: Deadline): Promise<boolean> {
     const options = {
@@ -69,8 +69,9 @@ export class ConsistentKinds extends BucketKinds {
   }
 
   /**
-   * Like {@link confirm}, but does not create a bucket again that has been deleted since the client's first use of it.
-   * A bucket counts as deleted if it is no longer strongly consistent and has no keys.
+   * Reads the bucket's settings to make sure that it is strongly consistent, and makes it so at the client's first use.
+   * Unlike {@link confirm}, it does not create a bucket again that has been deleted since then. A bucket counts as
+   * deleted if it is no longer strongly consistent, and no key can be listed in it.
    */
   async confirmUnlessDeleted(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) return this.ensure(bucket, isOrdered, deadline);
@@ -89,8 +90,8 @@ export class ConsistentKinds extends BucketKinds {
 
   /**
    * Makes the bucket strongly consistent, unless it already is.
-   * @throws KvorumError `kind-fixed` if the bucket is eventually consistent and has keys, `forbidden` if the token may
-   * not configure it.
+   * @throws KvorumError such as `kind-fixed` if the bucket is eventually consistent and has keys, or `forbidden` if the
+   * token may read its settings but not change them.
    */
   protected async create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     // A token that may only write cannot read the settings. The client then tries to create the bucket anyway. If that

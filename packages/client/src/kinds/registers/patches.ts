@@ -13,8 +13,9 @@ import { heldIn, type Registers } from "./registers.js";
 
 /**
  * Reads the key, validates the patch against its value, and returns the patch and the options to send. If the schema
- * has to migrate the value or add defaults, that value is written first, and an `ifVersion` in the returned options is
- * replaced by its new version.
+ * has to migrate the value or add defaults, that value is written first. A condition on a specific version, or
+ * `ifAbsent`, would then fail, so in the returned options it is replaced by the version of that write. A patch whose
+ * condition does not hold is returned unchecked, for the owner to reject.
  */
 export async function preparedPatch<T>(
   registers: Registers<T>,

@@ -62,8 +62,9 @@ export class Registers<T> {
   }
 
   /**
-   * Prepares a list: checks its options, and waits until the bucket is known to be strongly consistent. Returns a copy
-   * of the options, with the bucket's timeout as the default.
+   * Prepares a call that lists or counts keys. It checks the options, and at the client's first use of the bucket,
+   * makes that strongly consistent. Later calls of `keys` and `entries` check again that it still is, unless it was
+   * deleted. Returns a copy of the options, with the bucket's timeout as the default.
    */
   async listing<O extends CallOptions>(
     call: "keys" | "consistent entries" | "consistent range" | "consistent find" | "consistent count",
@@ -104,11 +105,11 @@ export class Registers<T> {
   }
 
   /**
-   * Reads a register. Resolves with undefined if the bucket has been deleted.
+   * Reads a register. An ordinary read resolves with undefined if the bucket has been deleted.
    *
    * `lostForMs` is set only for the read of an update: to 0 in its first attempt, and after a lost race to the
    * milliseconds since the update began. That read queues at one member behind other updates of the key, so it ignores
-   * the option `hedge`. Like a write, it creates a deleted bucket again.
+   * the option `hedge`. Because a write will follow, it creates a deleted bucket again.
    */
   read(
     key: Key,
@@ -162,7 +163,7 @@ export class Registers<T> {
 
   /**
    * Encodes a value for a write. If the value is an edit of a stored one, `version` and `source` describe that stored
-   * value.
+   * value. With a schema, the parts that the program has not changed then stay as they are stored.
    */
   encoded(
     value: T,

@@ -26,8 +26,8 @@ export class UpdateReservation extends Reservation {
   }
 
   /**
-   * Writes the value in a transaction that uses up the reservation which `read` has made, so that the other writers of
-   * the key may continue. It takes the same arguments as {@link Registers.write}.
+   * Writes the value in a transaction. That also ends the reservation by which `read` has made the key's other writers
+   * wait. It takes the same arguments as {@link Registers.write}.
    */
   async write(
     key: Key,

@@ -7,9 +7,9 @@ import { UpdateReservation } from "./reservation.js";
 
 /**
  * After this many failed compare-and-sets, an update reserves its key, which makes all other writers wait from its read
- * until its write. An update can lose twice to other updates: once before the owner queues it, and once if the owner
- * lets several queued updates read at the same time. Further losses are to puts and patches, which only a reservation
- * holds back.
+ * until its write, for up to a second. An update can lose twice to other updates: once before the owner queues it, and
+ * once if the owner lets several queued updates read at the same time. Further losses are to puts and patches, which
+ * only a reservation holds back.
  */
 const LOSSES_TO_RESERVE = 3;
 
