@@ -120,9 +120,9 @@ test.concurrent("ordinary: every kind of request is sent, and its CPU time and f
     expect(line["failed"]).toMatch(/^(0|((timeout|overloaded|HTTP 50[34]): \d+(, )?)+)$/);
     expect(line["server CPU, µs"]).toBeGreaterThan(0);
   }
-  // A read asks a second node, which responds, and the client gets a response. Hedged reads come on top.
+  // Each read has a response to the client. The frames between the nodes come on top, but reads may share those.
   expect(lines[0]).toMatchObject({ request: "get", caller: "Kvorum, client" });
-  expect(Number(lines[0]!["own frames"])).toBeGreaterThanOrEqual(3);
+  expect(Number(lines[0]!["own frames"])).toBeGreaterThan(1);
   expect(idle.map(({ system }) => system)).toEqual(["Kvorum", "baseline"]);
 });
 

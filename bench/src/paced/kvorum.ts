@@ -16,7 +16,7 @@ import type { Caller, Frames, Store } from "./store.js";
 export const VIAS = ["client", "http", "python"] as const;
 export type Via = (typeof VIAS)[number];
 
-/** What no request waits for: progress markers, pings, gossip and the comparison of Merkle trees. */
+/** What no request waits for: progress markers, pings and their responses, gossip and the comparison of Merkle trees. */
 const BACKGROUND = new Set(
   (
     [
@@ -24,6 +24,8 @@ const BACKGROUND = new Set(
       "start-said",
       "ping",
       "pong",
+      "status",
+      "seems-slow",
       "gossip",
       "compare",
       "compared",
