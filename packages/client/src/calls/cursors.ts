@@ -31,8 +31,8 @@ const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
   get() {
     return this[CURSOR]();
   },
-  // A program written for a release without cursors may assign its own field `cursor` to a result, and that must keep
-  // working.
+  // A program that was written before results had cursors may assign its own field `cursor` to a result, and that must
+  // keep working.
   set(value: unknown) {
     Object.defineProperty(this, "cursor", { value, writable: true, enumerable: true });
   },

@@ -10,8 +10,8 @@ import type { FindOptions } from "../options/buckets.js";
 import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
 
 /**
- * Option names that a program might mistake for filters of `find`. Other unknown options of a read only cause a
- * warning, but these cause an error, because ignoring a filter would list documents that the program meant to exclude.
+ * Option names that a program might mistake for filters of `find`. These always cause an error, because ignoring a
+ * filter would list documents that the program meant to exclude.
  */
 const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
 

@@ -8,8 +8,9 @@ import { FoundSiblings } from "./found.js";
 import { withoutReadName } from "../base/results/read-names.js";
 
 /**
- * Returns a text that is equal for equal data. Returns undefined if the result cannot be compared in this way: if it
- * has a cycle, or contains a function or an instance of a class, whose hidden state could differ.
+ * Returns a text that is equal for equal data, by which a live query recognizes a result that has not changed. Returns
+ * undefined if the result cannot be compared in this way: if it has a cycle, or contains a function or an instance of a
+ * class, whose hidden state could differ.
  */
 export function fingerprintOf(result: unknown): string | undefined {
   try {

@@ -25,7 +25,8 @@ export interface Resolved<T> {
    */
   readonly expires?: number;
   /**
-   * The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none.
+   * The paths at which the siblings differ, and `resolvers.fields()` chose one value without knowing which sibling had
+   * changed it, so that a change may be lost. It is absent if there are none.
    */
   readonly guessed?: readonly string[];
   /** The trace of the request, if the call had the option `explain`. */
@@ -40,8 +41,8 @@ export interface Written {
    */
   readonly context: string;
   /**
-   * The number of versions that the key has now. More than one means that there are concurrent versions, which `update`
-   * resolves.
+   * The number of versions that the write's coordinator has for the key now. More than one means that there are
+   * concurrent versions, which `update` resolves.
    */
   readonly siblings: number;
   /** The trace of the request, if the call had the option `explain`. */
@@ -60,8 +61,8 @@ export function foundValue<F extends object>(found: F, expires: number | undefin
 const warnedBuckets = new Set<string>();
 
 /**
- * Adds the field `guessed` to a result, if `resolvers.fields()` had to choose values without knowing who changed them.
- * It also warns of that, once for each bucket.
+ * Adds the field `guessed` to a result, with the paths at which `resolvers.fields()` had to choose between siblings
+ * without knowing which of them had made the change. It also warns of that, once for each bucket.
  */
 export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflicted<T>): Resolved<T> {
   const { bucket } = trouble;

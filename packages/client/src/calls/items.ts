@@ -9,17 +9,26 @@ import type { Live, LiveOptions } from "./live.js";
 import type { ChangeHandler, SubscribeOptions } from "./subscribe.js";
 import type { WatchEvent, WatchOptions } from "./watch.js";
 
-/** An entry of `putMany` or an operation of `batch` in a collection. It has a sort key, and needs no key. */
+/**
+ * An entry of `putMany` or an operation of `batch` in a collection, the items of one key in an ordered bucket. It has a
+ * sort key, and needs no key.
+ */
 export type OfItem<Entry> = Entry extends unknown ? Omit<Entry, "key" | "sort"> & { readonly sort: string } : never;
 
-/** The methods that watch the items of a collection for changes. Their option `prefix` applies to sort keys. */
+/**
+ * The methods that watch a collection, the items of one key in an ordered bucket, for changes. Their option `prefix`
+ * applies to sort keys.
+ */
 export interface ItemChanges<Found> {
   watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
   subscribe(name: string, handler: ChangeHandler<Found>, options?: Omit<SubscribeOptions, "key">): Promise<void>;
   live<R>(read: () => R | Promise<R>, options?: Omit<LiveOptions, "key">): AsyncGenerator<Live<R>, void>;
 }
 
-/** The methods that act on one item. A collection gets each of these that its kind of bucket has. */
+/**
+ * The methods of a bucket that act on one item. A collection, the object for the items of one key in an ordered bucket,
+ * gets each of these that its bucket has, with a sort key as the first argument.
+ */
 const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "patch", "touch", "decide"];
 
 /**
@@ -29,8 +38,9 @@ const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "pat
 type Call = (...values: unknown[]) => unknown;
 
 /**
- * Builds the collection object for `key`. `own` has the methods that differ by the kind of bucket, such as `range`. All
- * methods are own properties that do not use `this`, because programs spread and destructure collections.
+ * Builds the *collection* for `key`: an object with the bucket's methods, for the items of that one key in an ordered
+ * bucket. `own` has the methods that differ by the kind of bucket, such as `range`. All methods are own properties that
+ * do not use `this`, because programs spread and destructure collections.
  */
 export function collectionOf<Collection>(bucket: object, key: string, own: Partial<Collection>): Collection {
   const call = (name: string, ...values: unknown[]): unknown =>

@@ -77,8 +77,8 @@ export async function* keysOf(
 }
 
 /**
- * Keys with several versions, as reported by the members that can be reached. The list may still contain a key that was
- * resolved a moment ago.
+ * Lists the keys that have several concurrent versions, as reported by the members that can be reached. The list may
+ * still contain a key that was resolved a moment ago.
  */
 export async function* conflictsOf(
   transport: Transport,

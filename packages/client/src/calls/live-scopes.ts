@@ -16,14 +16,15 @@ export interface LiveScope {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /**
-   * Runs before the watch's first request. A strongly consistent bucket uses it to make sure that the bucket exists.
+   * Runs before a live query's first request for this bucket's changes, and again until one has succeeded. A strongly
+   * consistent bucket uses it to make sure that the bucket exists.
    */
   readonly prepare?: (signal: AbortSignal) => Promise<unknown>;
 }
 
 /**
- * What a program may pass in a live query's option `also`. A bucket has the method `liveScope`, which says what to
- * watch. A `Documents` object or a collection has its bucket in the field `bucket`.
+ * What a program may pass in a live query's option `also`, which lists further data to watch. A bucket has the method
+ * `liveScope`, which says what to watch. A `Documents` object or a collection has its bucket in the field `bucket`.
  */
 interface Handle {
   readonly bucket?: Handle;
@@ -32,9 +33,9 @@ interface Handle {
 }
 
 /**
- * After a change, a live query reads at once, and once more when there has been no further change for this long. The
- * second read is needed because a watch reports a write only once, perhaps before a quorum has stored it, so the first
- * read can miss it.
+ * A live query runs the program's read function whenever the data that it watches changes. After a change, it reads at
+ * once, and once more when there has been no further change for this long. The second read is needed because a watch
+ * reports a write only once, perhaps before a quorum has stored it, so the first read can miss it.
  */
 const CONFIRM_MS = 1_000;
 const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";
@@ -68,8 +69,8 @@ export function placeOf({ bucket, key }: Read | LiveScope): string {
 
 /**
  * Warns if a live query's function reads something that the query does not watch (`scopes`), so that its result can
- * become stale. A list of a whole bucket counts as watched if any part of that bucket is, because the program may know
- * that only this part matters.
+ * become stale. It warns once for each pair of the query's own bucket and the bucket that is read. A list of a whole
+ * bucket counts as watched if any part of that bucket is, because the program may know that only this part matters.
  */
 export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void {
   const covers = ({ bucket, key, prefix = "" }: LiveScope): boolean => {
@@ -95,7 +96,10 @@ export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void
 export class ScopeWatch {
   /** The watch's pending request, if there is one. This promise never rejects. */
   asking: Promise<void> | undefined;
-  /** Whether this watch has seen a reason for the live query to read again. The query resets it. */
+  /**
+   * Whether the live query must run its read function again, because this watch has reported a change, may have missed
+   * one, or is due to confirm an earlier one with a second read. The query resets the field before it reads.
+   */
   hasNews = false;
   /** The error of the watch's last request, if it failed. The live query clears it when it handles the error. */
   failure: { readonly error: unknown } | undefined;

@@ -13,7 +13,10 @@ import { placeOf, scopesOf, ScopeWatch, warnIfUnfollowed, type LiveScope } from 
 import { checkOptions } from "../options/option-check.js";
 import type { WatchOptions } from "./watch.js";
 
-/** Something that a live query can watch: any kind of bucket, or a collection. */
+/**
+ * Something whose changes can make a live query run again: any kind of bucket, or a collection (the items of one key in
+ * an ordered bucket).
+ */
 export interface LiveSource {
   live<R>(read: () => R | Promise<R>, options: LiveOptions): AsyncIterable<Live<R>>;
 }
@@ -25,14 +28,17 @@ export interface LiveOptions extends Omit<WatchOptions, "cursor"> {
   readonly also?: readonly LiveSource[] | undefined;
 }
 
-/** The latest result of a live query. During a temporary `error`, `value` is the last good result, if there was one. */
+/**
+ * The latest result of a live query. While the query is retrying after an `error`, `value` is the last good result, if
+ * there was one.
+ */
 export type Live<R> =
   | { readonly value: R; readonly error: undefined }
   | { readonly value: R | undefined; readonly error: KvorumError };
 
 /**
- * Runs a live query. `own` is the bucket on which it was started, and the options `key` and `prefix` narrow what is
- * watched there.
+ * Runs a live query, which yields the result of `read` at the start and after each change. `own` is the bucket on which
+ * it was started, and the options `key` and `prefix` narrow what is watched there.
  */
 export async function* liveOf<R>(
   own: LiveScope,
@@ -64,7 +70,8 @@ export async function* liveOf<R>(
 
 /**
  * Yields the result of `read` at the start, and after each change in `scopes`. All changes that arrive during a read,
- * or while the program is busy, together cause one further read. A result that equals the previous one is skipped.
+ * or while the program is busy, together cause one further read. A result that equals the previous one is skipped, if
+ * both are plain data. An error that may pass is yielded with the last result, and the read is retried.
  */
 async function* resultsOf<R>(
   scopes: readonly LiveScope[],
@@ -75,8 +82,8 @@ async function* resultsOf<R>(
   const isAborted = (): boolean => signal.aborted;
   let value: R | undefined;
   /**
-   * The fingerprint of the last result that was yielded. It is cleared when an error is yielded, so that the next
-   * result is not skipped.
+   * The last result that was yielded, as a text for comparison, so that an equal result can be skipped. It is cleared
+   * when an error is yielded, so that the next result is not skipped.
    */
   let shown: string | undefined;
   let isStale = true;

@@ -17,7 +17,7 @@ export type PutOutcome = Outcome<Written>;
 
 /**
  * One key to write with `putMany`. For an item of an ordered bucket, use `Entry<T> & ItemKey`. This type has no `sort`,
- * because the rows of other buckets may have an unrelated field of that name.
+ * because the objects that a program passes for other buckets may have an unrelated field of that name.
  */
 export interface Entry<T> {
   readonly key: string;

@@ -14,8 +14,9 @@ import { Deadline } from "../base/waits/deadline.js";
 import { type HeldSaves, type StoredSave } from "../port/open-editors.js";
 
 /**
- * Runs a delete of a key or of a bucket, and then resumes the editors whose saves were paused for it (`held`). The
- * editors drop their unsaved changes from before the delete only if it has succeeded and left no value (`isGone`).
+ * Runs a delete of a key or of a bucket, and then resumes the editors (`held`) whose background saves of those
+ * documents were paused, so that they would not bring them back. The editors drop their unsaved changes from before the
+ * delete only if it has succeeded and left no value (`isGone`).
  */
 export async function deleting<R>(
   held: readonly HeldSaves[],
@@ -33,15 +34,19 @@ export async function deleting<R>(
 }
 
 /**
- * Waits for the editors' saves that are in flight, so that the delete which follows covers them. It waits for at most
- * half of the delete's timeout.
+ * Waits for the saves that the editors of a document have in flight, so that the delete which follows can cover them.
+ * It stops waiting, without an error, after half of the delete's timeout, or if the web page is hidden, the call is
+ * aborted or the client is closed.
  */
 export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline): Promise<void> {
   const half = new Deadline(deadline.timeoutMs / 2, deadline.ends);
   await unlessPageEnds(() => half.within("write", Promise.all(held.map(({ stored }) => stored)))).catch(() => {});
 }
 
-/** Like `transport.delete`, but it first pauses the saves of this client's editors of the key. */
+/**
+ * Like `transport.delete`, but it first pauses this client's editors of the key, which save changes in the background.
+ * A save that is concurrent with the delete would bring the document back.
+ */
 export function deleteKey(
   transport: Transport,
   bucket: string,

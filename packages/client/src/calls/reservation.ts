@@ -22,15 +22,17 @@ export class Reservation {
   readonly #making: "make" | "remake";
   readonly #drawnKey = new DrawnKey();
   /**
-   * One of the read operations that made the reservation. `release` needs it, because its request must name a reserved
-   * key. It is undefined once a write has used the reservation.
+   * One of the read operations that have reserved keys, so that other writers of those keys wait. `release` needs it,
+   * because its request must name a reserved key. It is undefined before the first read, and once a write has ended the
+   * reservation.
    */
   #unused: Operation | undefined;
 
   /**
-   * `contested` is the name of the key that another client has changed first, so that this client's attempt failed. It
-   * selects the coordinator, so all clients that fail on that key reserve it at the same member, which queues them.
-   * `lost` is the reservation of the failed attempt, if it had one.
+   * `contested` is the name of the key that another client has changed first, so that this client's attempt failed. The
+   * next attempt reserves the key, which makes other writers wait from its read until its write. The name selects the
+   * coordinator, so all clients that fail on that key reserve it at the same member, which queues them. `lost` is the
+   * reservation of the failed attempt, if it had one.
    */
   constructor(
     readonly transport: Transport,
@@ -38,15 +40,15 @@ export class Reservation {
     lost: Reservation | undefined,
   ) {
     // A reservation that is requested with `remake` goes to the front of the member's queue, and one with `make` to its
-    // end. Use `remake` only on every second attempt. Otherwise a client whose function always takes longer than a
-    // reservation lasts would stay at the front, and block all others.
+    // end. Use `remake` only on every second attempt. Otherwise a client whose work between its read and its write
+    // always takes longer than a reservation lasts would stay at the front, and block all others.
     this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
     this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
   }
 
   /**
-   * Returns the options for a request that is about to be sent. A request that only reads makes the reservation, and
-   * one that writes uses it.
+   * Returns the options for a transaction that is about to be sent. One that only reads reserves its keys, which makes
+   * other writers wait. One that writes may pass that reservation, and ends it.
    */
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);
@@ -60,9 +62,9 @@ export class Reservation {
   }
 
   /**
-   * Frees the reserved keys if no write has used the reservation. It sends a transaction that only checks a condition,
-   * because any request that uses a reservation ends it, even if its condition fails. The response is not awaited: if
-   * the request is lost, the reservation expires by itself.
+   * Lets the other writers of the reserved keys continue, if no write of this client has ended the reservation. It
+   * sends a transaction that only checks a condition, because any request that uses a reservation ends it, even if its
+   * condition fails. The response is not awaited: if the request is lost, the reservation expires by itself.
    */
   release(): void {
     if (this.#unused === undefined) return;

@@ -32,9 +32,9 @@ function remember(name: string, source: () => Source, bytes: number): void {
 }
 
 /**
- * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them.
- * It does nothing unless the codec has a schema. `name` is the read's context. For a strongly consistent key it is the
- * version, a space, and the {@link EarlierRead.key}.
+ * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them,
+ * and keep the stored fields that the schema hides. It does nothing unless the codec has a schema. `name` is the read's
+ * context. For a strongly consistent key it is the version, a space, and the {@link EarlierRead.key}.
  */
 export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -45,8 +45,8 @@ export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Arr
 
 /**
  * Caches the stored versions of a read whose siblings are given to the program or its resolver, so that a later put can
- * be encoded as an edit of them. It does nothing unless the codec has a schema. `chosen` is the stored form of the
- * resolver's result, if it is known, and `value` is the decoded result.
+ * be encoded as an edit of them, and keep the stored fields that the schema hides. It does nothing unless the codec has
+ * a schema. `chosen` is the stored form of the resolver's result, if it is known, and `value` is the decoded result.
  */
 export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -56,9 +56,10 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
 }
 
 /**
- * Returns the stored value of which a put that follows this read counts as an edit. With several siblings, that is
- * `chosen`, the bytes that a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's
- * rules, so that the fields which the schema hides from the program are merged too.
+ * Returns the stored value of which a put that follows this read counts as an edit. With a schema, the put copies from
+ * it the parts that the program has not changed or cannot see. With several siblings, that is `chosen`, the bytes that
+ * a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's rules, so that the
+ * fields which the schema hides from the program are merged too.
  */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };
@@ -82,7 +83,8 @@ export interface EarlierRead {
 /**
  * Encodes the value of a put that is based on an `earlier` read. With a schema, the value is encoded as an edit of what
  * that read returned. This process may not remember the read, for example if a web form is submitted to a different
- * server. The key is then read again, and its current value is used instead.
+ * server. The key is then read again, and its current value is used instead. If the token may not read, the value is
+ * encoded on its own.
  */
 export function encodedAfter<T>(
   place: Place<T>,

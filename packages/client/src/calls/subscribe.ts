@@ -45,15 +45,15 @@ export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
 
 /**
  * The program's function that handles one change of a subscription. The change counts as done when the function has
- * returned, or the promise that it returned has resolved.
+ * returned, or the promise that it returned has resolved. If the function throws, the change is delivered again later.
  */
 export type ChangeHandler<Found> = (change: Change<Found>) => unknown;
 
 type Leased = WorkPage["changes"][number];
 
 /**
- * A subscription's worker fetches about as many changes at once as it can handle in this time, so that it does not
- * hoard changes that other workers could handle.
+ * A subscription's worker fetches at most about as many changes at once as it can handle in this time, so that it does
+ * not hoard changes that other workers could handle.
  */
 const BATCH_MS = 100;
 /**
@@ -67,8 +67,9 @@ const WAIT_MS = { idle: 1_000, busy: 50 };
  */
 const REPORT_MS = 1_000;
 /**
- * When a worker is stopping, as after its `signal` was aborted, it retries its final report of handled changes for this
- * long. If the report never arrives, nothing is lost: those changes are delivered again.
+ * When a subscription's worker is stopping, as after its `signal` was aborted, it retries its report of handled changes
+ * for this long after the first failure. If the report never arrives, nothing is lost: those changes are delivered
+ * again.
  */
 const LAST_REPORT_MS = 5_000;
 
@@ -138,7 +139,10 @@ class Worker<Found extends object> {
   readonly #done: string[] = [];
   readonly #failed: { readonly ticket: string; readonly problem: string }[] = [];
   readonly #returned: string[] = [];
-  /** How many changes the worker fetches for each free handler slot. It adapts to how long the handlers take. */
+  /**
+   * How many changes the worker fetches for each further handler that its `concurrency` allows it to run. It is about
+   * as many as one handler can finish in `BATCH_MS`, but at least 1, and grows by at most 1 with each handled change.
+   */
   #batch = 1;
   /**
    * Set once the worker must stop because of an error. `subscribe` rejects with it when the running handlers have
@@ -193,8 +197,8 @@ class Worker<Found extends object> {
   }
 
   /**
-   * Waits until a handler slot becomes free with no change left to start, the signal is aborted, or `REPORT_MS` has
-   * passed.
+   * Waits until the worker should report to the cluster again: when a handler has finished and no further change could
+   * be started in its place, when the signal is aborted, or after `REPORT_MS`.
    */
   #nextEvent(): Promise<void> {
     return new Promise((resolve) => {
@@ -247,7 +251,7 @@ class Worker<Found extends object> {
 
   #begin(): void {
     // Do not start a change that has been queued here for `REPORT_MS` or longer. By then, another member may have taken
-    // over the subscription, and given that change to another worker.
+    // over serving the subscription, and given that change to another worker.
     while (this.#free > 0 && !this.#isEnding && this.#queued.ms < REPORT_MS) {
       const leased = this.#queue.shift();
       if (leased === undefined) return;

@@ -20,8 +20,9 @@ export class UnreadableItems {
   constructor(readonly options: UnreadableOptions) {}
 
   /**
-   * Passes an item that could not be read to the option `onUnreadable`, or without that option, remembers it for the
-   * error at the end of the list. An error that does not concern only this item is rethrown.
+   * Passes an item that could not be read to the option `onUnreadable`, or without that option, counts it for the error
+   * at the end of the list, which also lists the first such items. An error that does not concern only this item is
+   * rethrown.
    */
   async add(names: ItemKey, error: unknown): Promise<void> {
     if (!(error instanceof KvorumError && OF_ITEM.includes(error.code))) throw error;

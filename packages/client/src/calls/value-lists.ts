@@ -46,8 +46,9 @@ export interface ValueSource<Found extends object> {
    */
   readonly consistent: boolean;
   /**
-   * Wraps `send`, the request for one page of a range. It resolves with undefined if the bucket has been deleted. Only
-   * strongly consistent buckets have this method.
+   * Wraps `send`, the request for one page of a range, to make the bucket strongly consistent at the client's first use
+   * of it. It resolves with undefined if the bucket has been deleted. Only strongly consistent buckets have this
+   * method.
    */
   reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
   /** Turns the read of one key into a result, by applying the bucket's codec and resolver as `get` does. */
@@ -66,7 +67,7 @@ export interface ValueList<Item> {
   readonly name: ListName | undefined;
   /** The bucket, or the bucket and key, with which the messages of this list's errors begin. */
   readonly place: string;
-  /** For a range, the key of its collection. The items and results of a range have only a sort key. */
+  /** For a range, the key whose items it lists. The items and results of a range have only a sort key. */
   readonly key?: string;
   readonly ask: AskPage<Item>;
   /**

@@ -71,11 +71,12 @@ export function encodedEdit<T>(
 
 /**
  * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. A write must store the
- * schema's defaults at those paths. The settings are requested each time and not cached, because another program may
- * have just added an index, and begun to rewrite the stored values for it.
+ * schema's defaults at those paths, because the cluster does not know the schema. The settings are requested each time
+ * and not cached, because another program may have just added an index, and begun to rewrite the stored values for it.
  *
- * A web page that is being unloaded cannot wait for the response. It uses the rules and indexes that it has declared,
- * or the rules that came with the read of `context`.
+ * A web page that is being unloaded cannot wait for the response. It uses the indexes that the program has declared,
+ * and the rules that came with the read of `context`, or else the declared ones. If the token may not read the
+ * settings, there are no paths.
  */
 export function pointersOf(
   { name, transport, options }: Place<unknown>,
@@ -117,7 +118,7 @@ export function refusing<R>(call: () => R | Promise<R>): R | Promise<R> {
 }
 
 /**
- * Decodes bytes that are about to be written, and returns what a later read will get.
+ * Checks bytes that are about to be written by decoding them, and returns what a later read will get.
  * @throws ValidationError if the schema rejects them.
  */
 export function accepted<T>(

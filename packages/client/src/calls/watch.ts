@@ -58,8 +58,9 @@ type Unreadable = { readonly type: "unreadable"; readonly error: unknown } & Ite
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
 /**
- * How long a watch retries after `forbidden`, in case the permission comes back. After that it throws, because a watch
- * has no event by which it could report an error and continue.
+ * How long a watch that has worked retries after `forbidden`, in case the client's token function brings the permission
+ * back. Without such a function it does not retry. After this time it throws, because a watch has no event by which it
+ * could report an error and continue.
  */
 const FORBIDDEN_MAX_MS = 60_000;
 /**
@@ -121,8 +122,8 @@ export async function* watchOf<Found extends object>(
 }
 
 /**
- * Validates the options of a watch, and returns the problem if there is one. It checks only for texts that could not be
- * sent unchanged, such as overlong ones. The members check the rest.
+ * Validates the options of a watch, and returns the problem if there is one. It checks only the form of the key, the
+ * prefix and the cursor, so that nothing overlong or malformed is sent. The members check the rest.
  */
 export function watchProblem({ key, prefix = "", cursor = "" }: WatchOptions): string | undefined {
   if (typeof cursor !== "string" || cursor.length > CURSOR_LENGTH_MAX)

@@ -3,15 +3,15 @@ import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
 import type { ClientSession } from "./client-session.js";
 import type { CallOptions } from "../port/request-options.js";
 
-/** The largest value that is sent in a batch. Larger values gain nothing from batching. */
+/** The largest value that is sent in a batch, one message with many puts. Larger values gain nothing from batching. */
 export const VALUE_BYTES_MAX = 16 * 1024;
 /** Once a batch of puts has reached this size, no further value is added to it. */
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**
- * Sends a batch of puts to an owner of `partition`. The response says which values were stored, and which must be sent
- * again as single puts. The batch is never retried as a whole, because a member cannot tell a repeated batch from a new
- * one.
+ * Sends a batch of puts in one message, preferably to an owner of `partition`. The response says which values were
+ * stored, and which must be sent again as single puts. A batch that may have arrived is never sent again as a whole,
+ * because a member cannot tell a repeated batch from a new one.
  */
 export function askPuts(
   session: ClientSession,

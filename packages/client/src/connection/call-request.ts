@@ -5,20 +5,25 @@ import type { RequestTrace } from "../port/trace.js";
 /** The message to send, where to route it, and how to recognize its response. */
 export interface CallRequest<T> {
   readonly message: Message;
-  /** The partition of the request's key. The request is sent to that partition's owners before any other member. */
+  /** The partition of the request's key. The router prefers that partition's owners to other members. */
   readonly partition: number;
   /**
-   * For a put or delete of an eventually consistent key: a hash of the key. Writes with the same hash that overlap in
-   * time go to the same member, so that they replace each other instead of becoming siblings (`OverlappingWrites`).
+   * For a put or delete of an eventually consistent key, other than a document write: a hash of the key. Writes with
+   * the same hash that overlap in time go to the same member if possible, so that they replace each other instead of
+   * becoming siblings (`OverlappingWrites`).
    */
   readonly writtenKey?: number | undefined;
   /**
    * Whether the request should go to the partition's first owner, however busy that owner is. That owner is usually the
-   * partition's proposer, to which the others would forward the request. Writes of strongly consistent keys set this,
-   * and so do the reads that begin an update.
+   * partition's proposer, to which the others would forward the request. For example, writes of strongly consistent
+   * keys set this, and so do the reads that begin an update. Transactions and watches set it to keep going to one
+   * member.
    */
   readonly isForProposer?: boolean;
-  /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
+  /**
+   * Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow,
+   * because that one normally writes the partition's documents.
+   */
   readonly isOfDocument?: boolean | undefined;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes
@@ -43,7 +48,7 @@ export interface Asked<T> {
   readonly limitMs?: number | undefined;
   /**
    * If a read has had no response for this long, it is also sent to a second member (a hedged read). Without this
-   * option, a read is hedged when its member is found to be slower than the others.
+   * option, a read may still be hedged if its member is found to be slower than the others.
    */
   readonly hedgeMs?: number | undefined;
   readonly isImpatient?: boolean | undefined;
@@ -53,7 +58,8 @@ export interface Asked<T> {
 
 /**
  * Returns a write's message marked as a possible retry, so that the coordinator checks whether an earlier attempt was
- * applied. If the message says how long ago the write's first attempt began, `afterMs` is added to that time.
+ * applied. The result also says how long ago the write's first attempt began, if that is known: the age in `message`,
+ * which is 0 for a first attempt, plus `afterMs`.
  */
 export function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;

@@ -18,13 +18,19 @@ export class CallToken {
    * now higher, the request's token has been replaced since.
    */
   generation = 0;
-  /** Whether the call has already been repeated with a new token. */
+  /**
+   * Whether the call has already been repeated with a new token after an `unauthorized` error. If so, it does not make
+   * the client discard another token, unless it is a watch.
+   */
   hasRenewed = false;
-  /** Whether the call has been repeated with a new grant after a `forbidden` error. */
+  /**
+   * Whether the call has been repeated with a new grant after a `forbidden` error. If the call then succeeds, the rate
+   * limit on asking for new grants is reset.
+   */
   isReviewed = false;
   /**
-   * How often the token function had been called (`Tokens.asks`) when this call began. It shows whether a grant was
-   * fetched before or after that moment.
+   * How often the program's token function had been called (`Tokens.asks`) when this call began. After a `forbidden`
+   * error, the client asks for a new grant only if it has fetched none since that moment.
    */
   readonly #asks: number;
 
@@ -35,7 +41,8 @@ export class CallToken {
   /**
    * Handles a rejected token, and returns whether the call should be repeated with a new one. That needs a token
    * function, which is asked for a new token unless another call has already replaced the rejected one. A call asks
-   * only once, except for a watch, which can last long enough for the second token to expire too.
+   * only once, except for a watch whose new token a member has accepted, because a watch can last long enough for that
+   * token to expire too.
    */
   renew(isWatch: boolean): boolean {
     const { isRenewable, isProven, generation } = this.source.tokens;
@@ -47,9 +54,10 @@ export class CallToken {
   }
 
   /**
-   * After a `forbidden` error, asks the token function for a new grant, and waits for it until `untilMs`. `done` is
-   * told whether the client now has another grant than the request had. With `isPatient`, the call also waits while a
-   * rate limit delays the token function.
+   * After a `forbidden` error, asks the program's token function for a new grant, in case the user's permissions have
+   * changed, and waits for it until `untilMs`. It does not ask if the client has no such function, or a newer grant
+   * already. `done` is told whether the client now has another grant than the request had. With `isPatient`, the call
+   * also waits while a rate limit delays the token function.
    */
   review(isPatient: boolean, untilMs: number, done: (isNew: boolean) => void): void {
     const { tokens, review } = this.source;

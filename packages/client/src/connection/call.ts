@@ -34,24 +34,29 @@ export interface Dispatcher extends TokenSource {
    * at a slow member. The call's `resume` is called when they have ended.
    */
   begun(call: Call<unknown>): boolean;
-  /** Reports that the request was handed to the connection to `member`. */
+  /**
+   * Reports that `member` has been given the request to send, so that overlapping writes of the same key can follow it
+   * there.
+   */
   taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
   /**
-   * Reports that a member could not respond, or no longer owns the partition. The client's copy of the ring may be
-   * outdated, so the client soon requests a new one.
+   * Reports a sign that the client's copy of the ring may be outdated, such as a member that does not respond or no
+   * longer owns the partition. One of the next calls then requests a new ring.
    */
   doubtRing(): void;
 }
 
 /**
- * How long the client waits for a response beyond the request's deadline. When the deadline passes, the member responds
- * with an error that gives the cause, and that is more useful than the client's own timeout error.
+ * How long the client waits for a response beyond the request's deadline, besides its allowance for network latency.
+ * When the deadline passes, the member responds with an error that gives the cause, and that is more useful than the
+ * client's own timeout error.
  */
 const GRACE_MS = 100;
 /**
- * A member is marked as slow for a timeout or a late response only if the request has waited at that member for at
- * least this long. A request that had little time left says nothing about the member.
+ * If a request times out, or a request for a document needs fallbacks, the client marks its member as slow, and prefers
+ * others. It does so only if the request has waited at that member for at least this long. A request that had little
+ * time left says nothing about the member.
  */
 const FAIR_WAIT_MS = 500;
 
@@ -83,7 +88,7 @@ export class Call<T> implements Waiter {
   #stopHedge: ((reason: unknown) => void) | undefined;
 
   /**
-   * `tried` lists the members to which the request must not be sent, such as the one that has the first attempt of a
+   * `tried` lists the members to which the request should not be sent, such as the one that has the first attempt of a
    * hedged read.
    */
   constructor(
@@ -129,7 +134,7 @@ export class Call<T> implements Waiter {
     if (this.#settled || timeoutMs < 1 || this.#member === undefined) return;
     if (asked.trace !== undefined) asked.trace.hedged = true;
     const limitMs = asked.limitMs && asked.limitMs - spentMs;
-    // When either attempt succeeds, end the other, or it might be retried at a third member.
+    // When either attempt succeeds, end the other, which might otherwise be retried at a third member.
     this.#settle = eitherOfTwo(this.#settle, () => this.abort(undefined));
     const second = dispatcher.start({ ...asked, timeoutMs, limitMs }, this.#settle, [this.#member]);
     this.#stopHedge = (reason) => second.fail(reason);
@@ -153,17 +158,18 @@ export class Call<T> implements Waiter {
 
   /**
    * Whether this is the read that begins an update. Such a read queues behind other updates of the key, at the owner
-   * that will do the write, so a short delay is normal. It is sent to a second member (hedged) only once that owner
-   * counts as slow, when the writes move to another owner too.
+   * that will do the write, so a short delay is normal. It is sent to a second member (hedged) only once that owner has
+   * been late for long enough to be judged slow, because only then do the writes move to another owner too.
    */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
   }
 
   /**
-   * Whether the request may be sent to another member if its current member stops responding. That is allowed only
-   * once, so that a request which is slow at every member still ends. This is also true for a batch of puts, although
-   * that cannot be sent again: the batch then fails, and its puts are retried one by one.
+   * Whether the client may give up on the current member if that stops responding, and send the request to another. The
+   * request must be safe to repeat, and no earlier attempt may have reached a member. So it moves only once, and a
+   * request which is slow at every member still ends. A batch of puts is given up too, although it cannot be sent
+   * again: the batch then fails, and its puts are retried one by one.
    */
   get isMovable(): boolean {
     return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
@@ -193,9 +199,9 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Sends the request after it has been held back in the client, for example while a connection was opening. That wait
-   * was not the member's fault, so the request's timeout starts anew. It still ends no later than `latestMs`, the limit
-   * for the whole call.
+   * Chooses a member and sends the request, after it has been held back in the client, for example while a connection
+   * was opening, or when it must be repeated with a new token. No member was at fault for the time so far, so the
+   * request's timeout starts anew. It still ends no later than `latestMs`, the limit for the whole call.
    */
   resume(): void {
     if (this.#settled) return;
@@ -215,14 +221,15 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Ends the call because its caller has aborted it. If the call changes or deletes a bucket, this also closes the
-   * connection, which makes the member drop the change unless it has already made it (I1140).
+   * Ends the call because its caller has aborted it, or because the other attempt of a hedged read has succeeded. If
+   * the call changes or deletes a bucket, this also closes the connection, which makes the member drop the change
+   * unless it has already made it (I1140).
    */
   abort(reason: unknown): void {
     const { kind } = this.#message;
     const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
-    // Tell the member to end the watch now. Otherwise it would count towards the user's limit of watches until its long
-    // poll times out (I1268).
+    // If the client uses a grant, tell the member to end the watch now, by sending it again with no waiting time.
+    // Otherwise the watch would count towards the user's limit of watches until its long poll times out (I1268).
     if (!this.#settled && this.#message.kind === "client-watch" && isGrant(this.dispatcher.tokens.current ?? ""))
       this.#member?.tell({ ...this.#message, waitMs: 0 });
     this.fail(reason);
@@ -281,9 +288,9 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Handles a `send-again` response. The member has not executed the request, because it was delayed for so long that
-   * the client might have given up on it. The connection has already told that member that the call is still waiting.
-   * Only that member knows this, so the request is repeated at the same member.
+   * Handles a `send-again` response. The member has not executed the request, because that was delayed on its way for
+   * so long that the client might have given up on it. The connection has already told that member that the call is
+   * still waiting. Only that member knows this, so the request is repeated at the same member if possible.
    */
   #sendAgain(): void {
     if (this.#settled) return;
@@ -297,8 +304,9 @@ export class Call<T> implements Waiter {
   #failed(failure: Failure): void {
     this.#failures.answered();
     // Prefer other members after a temporary error, with two exceptions. A transaction conflict is not the member's
-    // fault, and a retry keeps its place in the queue only at the same member. And `user-share` means that the user has
-    // exceeded a limit that each node enforces, which the user could multiply by moving from node to node (I1273).
+    // fault, and a retry keeps its place in the queue for the contested keys only at the same member. And `user-share`
+    // means that the user has exceeded a limit that each node enforces separately, so moving from node to node would
+    // evade it (I1273).
     if (isPassing(failure) && failure.code !== "transaction-conflict" && failure.reason !== "user-share") {
       this.#member?.refused();
       if (failure.code === "overloaded") this.#member?.leave(this.sentMs);
@@ -325,7 +333,10 @@ export class Call<T> implements Waiter {
     return true;
   }
 
-  /** Handles a `forbidden` error: repeats the request if a new grant has other permissions, and otherwise fails. */
+  /**
+   * Handles a `forbidden` error: repeats the request if the program's token function returns a grant with other
+   * permissions, and repeating is safe. Otherwise the call fails.
+   */
   #review(error: () => KvorumError): void {
     if (this.#settled) return;
     // Wait for a new grant for at most three quarters of the call's remaining time. Some writes begin with a read that

@@ -50,7 +50,10 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** Aborts the attempt to connect to the cluster. */
   readonly signal?: AbortSignal | undefined;
-  /** If the client's copy of the ring is older than this when a call starts, the client requests a new one. */
+  /**
+   * If the client last requested the ring longer ago than this when a call starts, it requests a new one in the
+   * background.
+   */
   readonly ringMaxAgeMs?: number;
   /** The clock for timers and deadlines. Tests pass their own. */
   readonly clock?: Clock;
@@ -58,14 +61,14 @@ export interface ClientOptions {
 
 const SWEEP_INTERVAL_MS = 50;
 /**
- * The interval between checks of the deadlines while only watches are pending. It is longer, because a web page may
- * watch all day.
+ * The interval between checks of the deadlines while only watches are pending. It is longer than `SWEEP_INTERVAL_MS`,
+ * to use less CPU, because a web page may watch all day.
  */
 const WATCHING_SWEEP_INTERVAL_MS = 500;
 const RING_MAX_AGE_MS = 5_000;
 /**
- * The shortest time between two requests for the ring. A failed call makes the client request the ring early, and this
- * limits those requests when many calls fail.
+ * The shortest time between two background refreshes of the ring. A failed call makes the client refresh the ring
+ * early, and this limits those requests when many calls fail.
  */
 const RING_MIN_AGE_MS = 100;
 /**
@@ -75,15 +78,15 @@ const RING_MIN_AGE_MS = 100;
 const RING_TIMEOUT_MS = 1_000;
 
 /**
- * If the client connects to a URL, its default timeout is extended by this many network round trips. That is enough to
- * reconnect, and to read and write a large value.
+ * If the client connects to a URL, its default timeout is extended by this many network round trips, up to a total of
+ * `TIMEOUT_GROWN_MAX_MS`. That is enough to reconnect, and to read and write a large value.
  */
 const TIMEOUT_ROUND_TRIPS = 40;
 const TIMEOUT_GROWN_MAX_MS = 60_000;
 
 /**
- * A new client connects to up to `WARM_UP_MEMBERS` members before its first call. It waits at most this long for their
- * handshakes, and checks for them every `WARM_UP_LOOK_MS`.
+ * A new client that uses TCP connects to up to `WARM_UP_MEMBERS` members before its first call. It waits at most this
+ * long for their handshakes, and checks for them every `WARM_UP_LOOK_MS`.
  */
 const WARM_UP_MS = 100;
 const WARM_UP_LOOK_MS = 2;
@@ -116,7 +119,10 @@ export class ClientSession implements Dispatcher {
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
-  /** The number of pending calls, not counting watches. */
+  /**
+   * The number of pending calls, not counting the long polls of watches and subscriptions. While it is above 0,
+   * deadlines are checked at the shorter interval.
+   */
   #calls = 0;
   #nextSweep: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
   readonly #end = new AbortController();
@@ -182,8 +188,8 @@ export class ClientSession implements Dispatcher {
   }
 
   /**
-   * Connects to the members in advance, and waits briefly for their handshakes. The router avoids a member whose
-   * handshake is still missing after that.
+   * Connects to up to `WARM_UP_MEMBERS` members in advance, and waits briefly for their handshakes. The router avoids a
+   * member whose handshake is still missing after that. It does nothing if the client connects to URLs.
    */
   async warmUp(): Promise<void> {
     if (this.dialer.hasUrls) return;
@@ -241,7 +247,10 @@ export class ClientSession implements Dispatcher {
     return this.#router.peer.clusterId;
   }
 
-  /** Sets the function that is told of each connection that ends before its handshake has completed. */
+  /**
+   * Sets the function that is told of each connection that ends before its handshake has completed. `connect` uses it
+   * to learn which seeds have failed, and why.
+   */
   watchUnmet(listener: ClientPeer["onUnmet"]): void {
     this.#router.peer.onUnmet = listener;
   }
@@ -259,8 +268,9 @@ export class ClientSession implements Dispatcher {
     const favourite = writtenKey === undefined ? undefined : this.#writes.memberOf(writtenKey);
     if (hasUrls) return router.chooseUrl(tried, favourite);
     if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
-    // While this client has writes pending, reads choose their owner in the same way as writes. The owner that
-    // coordinates a key's writes is the best to read from, because the others are often a moment behind.
+    // While this client has puts or deletes pending, all requests choose their owner as those do, by the preference
+    // list. Otherwise reads are grouped to share messages. The owner that coordinates a key's writes is the best to
+    // read from, because the others are often a moment behind.
     return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried, favourite);
   }
 

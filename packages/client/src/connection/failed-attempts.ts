@@ -13,7 +13,9 @@ export class FailedAttempts {
   #reasons: string[] = [];
   /** Whether the process at every address that was tried speaks another protocol than Kvorum's peer protocol. */
   #isForeign = true;
-  /** The reason that a member gave for rejecting this client's token. */
+  /**
+   * The reason that a member gave for rejecting this client's token. Undefined if none has rejected it in a handshake.
+   */
   #disbelief: string | undefined;
   /** The reason that a member gave for rejecting this client's TLS certificate. */
   #distrust: string | undefined;
@@ -47,13 +49,19 @@ export class FailedAttempts {
     this.#metOther ||= refusal === "foreign-cluster";
   }
 
-  /** Notes that a member of the client's own cluster has responded with an error. */
+  /**
+   * Notes that a member of the client's own cluster has responded with an error. The call's final error then does not
+   * claim that the cluster was replaced, or that no member is at the address.
+   */
   answered(): void {
     this.#isForeign = false;
     this.#metOwn = true;
   }
 
-  /** Forgets the failures so far, because the call starts again with another token, to which they do not apply. */
+  /**
+   * Forgets the error texts so far, because the call starts again with another token. With `wasTokenRejected`, it also
+   * forgets that a member has rejected the old token.
+   */
   startAgain(wasTokenRejected: boolean): void {
     this.#reasons = [];
     if (wasTokenRejected) this.#disbelief = undefined;

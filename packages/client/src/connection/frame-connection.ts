@@ -43,8 +43,9 @@ export interface FrameConnectionOptions extends ProgressLimits {
    */
   readonly onMistake?: (error: unknown) => void;
   /**
-   * The connection stops reading while more than this many bytes wait to be sent. The serving side sets this, so that a
-   * client that does not read its responses cannot fill the server's memory.
+   * The connection stops reading when more than this many bytes wait to be sent, and resumes when at most half as many
+   * are left. The serving side sets this, so that a client that does not read its responses cannot fill the server's
+   * memory.
    */
   readonly queueBytesPause?: number;
 }
@@ -68,8 +69,8 @@ export interface HeldMemory {
 const REPORTED_BYTES = 32 * 1024;
 
 /**
- * When this many frames are queued, they are worth a system call. They are sent without waiting for the end of the
- * event loop's turn, so that the other side can start on them.
+ * When this many frames are queued, they are worth a system call. Unless the socket is still busy with a write, they
+ * are sent without waiting for the end of the event loop's turn, so that the other side can start on them.
  */
 const FRAMES_ENOUGH = 12;
 
@@ -106,8 +107,9 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #reached = false;
   #certified: Certified | "nobody" | undefined;
   /**
-   * The timeout, in milliseconds, of the first request that was sent since the last byte arrived. It is 0 if no
-   * response is expected.
+   * The timeout, in milliseconds, of the first request that was sent since `check` last saw bytes arrive. If nothing
+   * arrives for that long, plus an allowance for latency, `check` closes the connection. It is 0 if no response is
+   * expected.
    */
   #awaitedMs = 0;
   readonly #watch: ProgressWatch;
@@ -172,7 +174,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#queuedBytes;
   }
 
-  /** The total size of all frames that were given to this connection, whether they are sent or still queued. */
+  /**
+   * The total size of all frames that were given to this connection, whether they are sent or still queued. It is the
+   * offset in the outgoing stream at which the next frame begins.
+   */
   get streamBytes(): number {
     return this.#takenBytes + this.#queuedBytes;
   }
@@ -234,7 +239,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#error;
   }
 
-  /** Sends the queue, then closes. Frames that still arrive are ignored. */
+  /** Sends the queued frames, and then closes the connection. Frames that still arrive are ignored. */
   end(reason: string): void {
     if (this.#state !== "open") return;
     this.#state = "ending";
@@ -250,7 +255,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#close(reason);
   }
 
-  /** Closes the connection, because reading or handling a frame has thrown `error`. */
+  /**
+   * Closes the connection, because reading or handling a frame has thrown `error`. Anything but a MalformedError is a
+   * bug on this side, and is rethrown instead if there is no `onMistake`.
+   */
   failed(error: unknown): void {
     if (error instanceof MalformedError) return this.#close(error.message, true);
     const { onMistake } = this.options;

@@ -11,8 +11,8 @@ import type { PutGroup, PutOptions, WriteResult } from "../port/request-options.
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 /**
- * After a batch of puts has got no response, the client sends only single puts for this long. A batch that fails delays
- * all of its puts, and the next batch would probably fail too.
+ * After a batch of puts has failed with an unknown outcome, as when it got no response, the client sends only single
+ * puts for this long. A batch that fails delays all of its puts, and the next batch would probably fail too.
  */
 const PAUSE_MS = 60_000;
 
@@ -36,9 +36,10 @@ export class GatheredPuts {
   constructor(readonly session: ClientSession) {}
 
   /**
-   * Adds a put to a batch, or returns undefined if the caller must send it as a single put. If that turns out only
-   * after the batch was sent, and the value was not written, the returned promise resolves with undefined. It rejects
-   * if the value may have been written. A retry with the same operation ID then completes the write.
+   * Adds a put to a batch, or returns undefined if the caller must send it as a single put. The returned promise
+   * resolves with the result if the batch has stored the value. It resolves with undefined if the value was certainly
+   * not written, and the caller must then send a single put too. It rejects if the value may have been written. A retry
+   * with the same operation ID then completes the write.
    */
   add(
     bucket: string,
@@ -95,8 +96,9 @@ export class GatheredPuts {
         else reject(new UnreachableError("too few replicas confirmed the write", { effect: "unknown" }));
       }
     } catch (error) {
-      // If the batch was rejected or aborted, its values fall back to single puts, which report the error to the
-      // caller.
+      // If the batch may have been stored, each of its puts fails with the effect `unknown`, and batching pauses.
+      // Otherwise, as when it was rejected or aborted, its values fall back to single puts, which report any error to
+      // the caller.
       const isLost = error instanceof KvorumError && error.effect === "unknown";
       if (isLost) this.#pausedUntilMs = session.nowMs() + PAUSE_MS;
       for (const { resolve, reject } of entries) {
@@ -110,7 +112,7 @@ export class GatheredPuts {
 
 /**
  * Whether a put can go into a batch, whose message has no fields for most options. The put must be a first attempt
- * without a context or a condition, and use the bucket's W and TTL.
+ * without a context, `ifAbsent` or `explain`, and use the bucket's W and TTL.
  */
 function isPlain({ attempt, own, context, w, ttl, expires, ifAbsent, explain }: PutOptions): boolean {
   return attempt === 1 && !(own ?? context)?.length && (w ?? ttl ?? expires) === undefined && !ifAbsent && !explain;

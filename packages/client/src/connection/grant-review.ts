@@ -45,7 +45,10 @@ export class GrantReview {
   /** Whether the token function is running (`asking`), or a timer waits for the rate limit (`pausing`). */
   #busy: "asking" | "pausing" | undefined;
 
-  /** `replaced` is called when the grant in `tokens` has been replaced by a new one. */
+  /**
+   * `replaced` is called when the grant in `tokens` has been replaced by a new one, so that the client can reconnect
+   * with it.
+   */
   constructor(
     readonly tokens: Tokens,
     readonly replaced: () => void,
@@ -64,8 +67,9 @@ export class GrantReview {
   }
 
   /**
-   * Resets the rate limit, because a call has succeeded with a new grant. So a user whose permissions really change
-   * often, such as one who creates many projects in a row, is not delayed.
+   * Resets the rate limit on asking the token function for a new grant after `forbidden` errors, because a call has
+   * succeeded with a new grant. So a user whose permissions really change often, such as one who creates many projects
+   * in a row, is not delayed.
    */
   helped(): void {
     this.#restedMs = 0;

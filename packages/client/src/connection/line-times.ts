@@ -5,13 +5,13 @@
 import { PIECE_BYTES } from "./url-socket.js";
 
 /**
- * A connection's round-trip time of up to this long counts as 0, because it changes no timeout noticeably. The
- * responses on that connection are then no longer timed.
+ * The client adds a connection's round-trip time to its timeouts. One of up to this long counts as 0, because it
+ * changes no timeout noticeably. The estimate is then final, and is not updated from further responses.
  */
 const NEGLIGIBLE_MS = 5;
 /**
- * The upper bound for the estimated round trip. A handshake that took longer was delayed by a busy process, not by the
- * network.
+ * The upper bound for a connection's estimated round-trip time, which is first measured in its handshake. A handshake
+ * that took longer was probably delayed by a busy process, not by the network.
  */
 const ROUND_TRIP_MAX_MS = 3_000;
 /**
@@ -20,15 +20,15 @@ const ROUND_TRIP_MAX_MS = 3_000;
  */
 const SLOWEST_BYTES_PER_MS = 16;
 /**
- * From this size on, data in transit counts as a large transfer, for which the client extends its timeouts. Less data
- * does not delay other responses noticeably.
+ * From this size on, data in transit counts as a large transfer, for which a client that connects to a URL extends its
+ * timeouts. Less data does not delay other responses noticeably.
  */
 const TRANSFER_BYTES = 8 * 1024;
 
 export class LineTimes {
   /**
-   * The estimated round-trip time: the shortest time that the handshake or any response has taken. It is 0 if that is
-   * negligible.
+   * The estimated round-trip time: the shortest time that the handshake or the response to any request has taken, but
+   * at most `ROUND_TRIP_MAX_MS`. It is 0 if that is negligible.
    */
   roundTripMs = 0;
   /**
@@ -36,9 +36,16 @@ export class LineTimes {
    * that ends there.
    */
   #confirmedBytes = 0;
-  /** The offset in the outgoing stream at which the latest large request ends. */
+  /**
+   * The offset in the outgoing stream at which the latest large request ends. Until the member has responded to that
+   * request or a later one, it may still be in transit, and delay pings.
+   */
   #largeEndBytes = 0;
-  /** How many bytes the member had confirmed, and how many this side had received, at the previous call of `isBusy`. */
+  /**
+   * How many bytes the member had confirmed, and how many this side had received, at the previous call of `isBusy`. The
+   * next call compares with them to see whether data has moved. Confirmed bytes are those up to the end of the last
+   * request that has a response.
+   */
   #seen = { confirmedBytes: 0, receivedBytes: 0 };
   #sendingSinceMs: number | undefined;
   #busyUntilMs = 0;

@@ -15,8 +15,8 @@ const ASK_MS = 1_000;
 
 /**
  * If the session has reached a cluster that has only ever had one node, asks the other seeds whether they belong to a
- * larger cluster that lists this node as a member. Returns the ID of that cluster, which the client should use instead,
- * or undefined if there is none.
+ * larger cluster that lists this node as a member. The node may have lost its disk, and have bootstrapped a new, empty
+ * cluster. Returns the ID of the larger cluster, which the client should use instead, or undefined if there is none.
  */
 export async function clusterThatMisses(session: ClientSession, options: ClientOptions): Promise<bigint | undefined> {
   const { primitives, dialer, ring } = session;

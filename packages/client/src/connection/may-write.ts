@@ -33,9 +33,9 @@ export function isLongPoll({ kind }: Message): boolean {
 }
 
 /**
- * Whether the request may be sent to two members at the same time (hedged). Only reads may, with two exceptions: a
- * long poll is slow on purpose, and a transaction with an idempotency key stores a transaction record even if it only
- * reads.
+ * Whether the request may be sent to two members at the same time (hedged). Writes may not. Reads may, with two
+ * exceptions: a long poll is slow on purpose, and a transaction with an idempotency key stores a transaction record
+ * even if it only reads.
  */
 export function isHedgeable(message: Message): boolean {
   if (message.kind === "transact" && message.idempotencyKey !== undefined) return false;

@@ -46,9 +46,15 @@ export interface ClientPeer {
    * client rejects members of other clusters.
    */
   clusterId: bigint;
-  /** The estimated round-trip time of the connection that has most recently received a response. */
+  /**
+   * The estimated round-trip time of the connection that has most recently received a response or a handshake. If the
+   * client connects to URLs, its default timeout grows with this.
+   */
   roundTripMs: number;
-  /** Called for each connection that ends before its handshake has completed. */
+  /**
+   * Called for each connection that ends before its handshake has completed. `connect` uses it to learn which seeds
+   * have failed, and why.
+   */
   onUnmet?: ((address: Address, error: FrameConnection["error"]) => void) | undefined;
 }
 
@@ -69,12 +75,15 @@ export interface Waiter {
    * be moved to another connection at any time.
    */
   readonly isWatch: boolean;
-  /** Whether the request is also sent to a second member if this member is slower than the others. */
+  /**
+   * Whether the request is a read that may still be sent to a second member too, for example if this member is slower
+   * than the others.
+   */
   readonly isHedged: boolean;
   /**
-   * Whether the request may only be sent to a member that has recently responded to a ping. This is for requests that
-   * are not also sent to a second member after a delay (hedged), and so would be stuck at a member that has become
-   * slow.
+   * Whether the client first pings the member, and briefly waits for the response, unless it has a recent one or knows
+   * no other member. This is for requests that are not also sent to a second member after a delay (hedged), and so
+   * would be stuck at a member that has become slow.
    */
   readonly needsCheck: boolean;
   /** Whether the request is sent to another member if this member stops responding while others still do. */
@@ -112,13 +121,15 @@ export interface Ending {
 }
 
 /**
- * If a request times out, and nothing at all has arrived on its connection for this long, the connection is assumed to
- * be broken, and is closed.
+ * If a request times out, and nothing at all has arrived on its connection for this long plus two round trips, the
+ * connection is assumed to be broken, and is closed. If pings also go unanswered, the same silence makes requests with
+ * `isImpatient` time out early. Time in which a large value may be in transit over a WebSocket does not count.
  */
 const SILENCE_MS = 500;
 /**
- * A member may die after it has responded to a ping. So while a request is pending, the member is pinged again whenever
- * nothing has arrived for this long.
+ * A member may die after it has responded to a ping. So while a request is pending, the client asks for another ping
+ * whenever nothing has arrived for this long plus one round trip. That applies only if it could act on the result: the
+ * request is no long poll, and either the client knows another member, or the request may time out early (`#isTimed`).
  */
 const PING_AGAIN_MS = 150;
 /**
@@ -130,9 +141,9 @@ export const URL_OPENING_MS = 15_000;
 export class MemberConnection {
   readonly #waiters = new PendingRequests<Waiter>();
   /**
-   * Requests that are held back until the token function has returned and the WebSocket is open. That may take longer
-   * than their timeout. They are not queued on the socket, because a request that times out here is then known to have
-   * had no effect. The field is undefined once the client's handshake message is sent.
+   * Requests that are held back until the program's token function has returned and, for a URL, the WebSocket is open.
+   * That may take longer than their timeout. They are not queued on the socket, because a request that times out here
+   * is then known to have had no effect. The field is undefined once the client's handshake message is sent.
    */
   #held: Waiter[] | undefined = [];
   readonly #frames: FrameConnection;
@@ -152,7 +163,7 @@ export class MemberConnection {
   #openedMs: number;
   /**
    * The value of `Tokens.generation`, which counts discarded tokens, when this connection sent its token in the
-   * handshake. It shows whether that token is still the current one.
+   * handshake. When the member accepts the handshake, this shows whether the accepted token is still the current one.
    */
   #generation = 0;
   #bytesSeen = 0;
@@ -248,7 +259,10 @@ export class MemberConnection {
     return true;
   }
 
-  /** Tells the pending reads that can be hedged that this member is slower than the others. */
+  /**
+   * Tells the pending reads that this member is slower than the others, so that they can be sent to a second member too
+   * (hedged).
+   */
   fellBehind(): void {
     for (const [, waiter] of this.#waiters.matching(({ isHedged }) => isHedged)) waiter.fellBehind();
   }
@@ -259,9 +273,9 @@ export class MemberConnection {
   }
 
   /**
-   * Ends the requests whose deadline has passed, and closes the connection if it makes no progress, because
-   * reconnecting is faster than waiting for TCP's timeout. Call this a few times a second while a request or the
-   * handshake is pending.
+   * Ends the requests whose deadline has passed, and closes the connection if its handshake takes too long or it makes
+   * no progress, because reconnecting is faster than waiting for TCP's timeout. Call this a few times a second while a
+   * request or the handshake is pending.
    */
   check(nowMs: number): void {
     const { hasUrls } = this.peer.dialer;
@@ -294,7 +308,9 @@ export class MemberConnection {
     if (this.#waiters.size === 0) this.destroy("the client has reconnected");
   }
 
-  /** Closes the connection. Waiting requests fail with `reason`. */
+  /**
+   * Closes the connection. Its pending requests are told that it was lost for `reason`, and may go to another member.
+   */
   destroy(reason: string): void {
     this.#frames.destroy(reason);
   }
@@ -380,8 +396,9 @@ export class MemberConnection {
   }
 
   /**
-   * Whether the time until this request's response is measured, so that the member is pinged if the response is
-   * overdue. That is useful only if the client has another member to choose, or the request may time out early.
+   * Whether this request's response time may be measured, so that the member is pinged if the response is overdue. That
+   * is useful only if the client has another member to choose, or the request times out early when pings go unanswered
+   * (`isImpatient`). A long poll is never timed, because it is slow on purpose.
    */
   #isTimed({ isWatch, isImpatient }: Waiter): boolean {
     return !isWatch && (this.peer.hasChoice || isImpatient);
@@ -421,7 +438,7 @@ export class MemberConnection {
       return ping.done(message.kind === "status" ? message : NO_REPORT);
     }
     this.promptness.answered(requestId);
-    // There is no waiter for this response if its request has already timed out.
+    // There is no waiter for this response if its request has already timed out, or has moved to another connection.
     const waiter = this.#waiters.take(requestId);
     if (waiter === undefined) return;
     const line = this.#line;

@@ -15,32 +15,34 @@ import { isPageEnding } from "../base/platform/page-end.js";
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
 /**
- * The longest backoff before reconnecting to a URL. It is longer than over TCP, because thousands of web pages may be
- * retrying the same URL. But a call that begins when the URL is back must still succeed within its default timeout.
+ * The longest backoff before reconnecting to a URL, unless the browser is offline. It is longer than over TCP, because
+ * thousands of web pages may be retrying the same URL. But a call that begins when the URL is back must still succeed
+ * within its default timeout.
  */
 const URL_BACKOFF_MAX_MS = 3_000;
 /**
- * While the browser reports that it is offline, the backoff before reconnecting to a URL is multiplied by this. The
- * client still tries, because a node on the same machine may be reachable.
+ * While the browser reports that it is offline, the backoff before reconnecting to a URL is multiplied by this, up to
+ * `OFFLINE_BACKOFF_MAX_MS`. The client still tries, because a node on the same machine may be reachable.
  */
 const OFFLINE_FACTOR = 20;
 const OFFLINE_BACKOFF_MAX_MS = 30_000;
 /**
  * After a request has failed, the client reconnects to a URL in the hope of reaching another node. If the whole cluster
- * is in trouble, that only adds load. So each new connection is kept for a minimum time, which starts at this value and
- * doubles up to `STAY_MAX_MS`.
+ * is in trouble, that only adds load. So after such a reconnect, the new connection is kept for a minimum time, which
+ * starts at this value and doubles with each further one, up to `STAY_MAX_MS`.
  */
 const STAY_FIRST_MS = 50;
 const STAY_MAX_MS = 5_000;
 /**
- * For `REFUSED_MS` after a member has rejected a request, the router counts this many extra pending requests for it. An
- * overloaded member rejects quickly, and so has few pending requests. Without the penalty, it would attract even more.
+ * For `REFUSED_MS` after a member has rejected a request with a temporary error, the router, which prefers members with
+ * few pending requests, counts this many extra ones for it. An overloaded member rejects quickly, and so has few
+ * pending requests. Without the penalty, it would attract even more.
  */
 const REFUSED_LOAD = 1_000;
 const REFUSED_MS = 100;
 /**
  * With this many pending requests, a slow connection may need seconds to transfer their values. Urgent requests (those
- * of locks) then use a second connection.
+ * of locks) then use a second connection to the same member, unless that has just failed.
  */
 const BUSY_PENDING = 8;
 
@@ -49,8 +51,8 @@ export class Member {
   /** Connections that get no new requests, and stay open until their pending requests have ended. */
   readonly #retired = new Set<MemberConnection>();
   /**
-   * A second `Member` for the same address, whose connection carries urgent requests while the first connection is
-   * busy.
+   * A second `Member` for the same address, whose connection carries urgent requests, those of locks, while the first
+   * connection is busy.
    */
   #bypass: Member | undefined;
   #failures = 0;
@@ -59,8 +61,8 @@ export class Member {
   /** Why the last connection to this member has failed, as a text for error messages. */
   failure = "";
   /**
-   * When this member last failed or was slow. Among several URLs, the router prefers the one for which that is longest
-   * ago.
+   * When this member last failed or was slow. Among URLs that are otherwise equally good, the router prefers the one
+   * for which that is longest ago.
    */
   troubledMs = 0;
   /**
@@ -77,8 +79,9 @@ export class Member {
   #refusedUntilMs = 0;
   readonly promptness: Promptness;
   /**
-   * Requests that are held back until the member has responded to a ping, which shows that it has not become slow.
-   * Later requests are held here too, even if they need no ping, so that they do not overtake the earlier ones.
+   * Requests that are held back until the member has responded to a ping, which shows whether it has become slow, or
+   * until a short wait for that has passed. Later requests are held here too, even if they need no ping, so that they
+   * do not overtake the earlier ones.
    */
   #unchecked: Waiter[] = [];
   #isReleasing = false;
@@ -123,8 +126,8 @@ export class Member {
   }
 
   /**
-   * Marks the member as slow, so that others are preferred. Call this when it has failed in a way that another member
-   * might not, for example because a network partition separates it from the other members.
+   * Marks the member as slow, so that others are preferred, if the client knows any. Call this when it has failed in a
+   * way that another member might not, for example because a network partition separates it from the other members.
    */
   blame(): void {
     if (this.peer.hasChoice) this.promptness.blame();
@@ -134,7 +137,7 @@ export class Member {
    * Stops using the current connection to a URL, so that the next connection may reach another node behind that URL.
    * Call this when a request that was sent at `sentMs` has failed in a way that it might not at another node. Nothing
    * happens over TCP, or if the connection was opened after that request. To limit reconnects, nothing happens either
-   * if the connection is younger than `#stayMs`, which doubles each time.
+   * if the connection is younger than `#stayMs`, a minimum that grows with each such reconnect.
    */
   leave(sentMs: number): void {
     this.#bypass?.leave(sentMs);
@@ -160,7 +163,8 @@ export class Member {
   }
 
   /**
-   * Whether requests are being held back until this member responds to a ping. After that, they choose a member again.
+   * Whether requests are being held back briefly, to see from a ping whether this member has become slow. After that,
+   * they choose a member again.
    */
   get isHolding(): boolean {
     return this.#unchecked.length > 0;
@@ -194,8 +198,9 @@ export class Member {
   }
 
   /**
-   * Ends the backoff after a failure, and reconnects. `isNewNetwork` means that the browser has just come online. A
-   * connection attempt that began before that may hang, so it is given up.
+   * Ends the backoff after a failure, and reconnects if the last connection has failed. It is called when a browser's
+   * tab is shown, or its network returns. `isNewNetwork` means that the browser has just come online. A connection
+   * attempt that began before that may hang, so it is given up.
    */
   wake(isNewNetwork: boolean): void {
     const isWanted = this.#failures > 0 || this.dialling;
@@ -259,7 +264,10 @@ export class Member {
     this.#bypass?.check(nowMs);
   }
 
-  /** Closes the connections, if any. Waiting requests fail with `reason`. */
+  /**
+   * Closes all connections to this member. Their pending requests are told that the connection was lost for `reason`,
+   * and may go to another member.
+   */
   close(reason: string): void {
     this.#bypass?.close(reason);
     for (const connection of [this.#connection, ...this.#retired]) connection?.destroy(reason);

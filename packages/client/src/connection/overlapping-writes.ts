@@ -10,7 +10,10 @@ type Write = Pick<Waiter, "resume">;
 interface KeyWrites {
   /** The number of the key's writes that are in flight, not counting those in `waiting`. */
   count: number;
-  /** The member that got the key's latest write. */
+  /**
+   * The member that got the key's latest write. Further writes go there too while any is in flight, so that they
+   * replace each other instead of becoming siblings.
+   */
   member: Member | undefined;
   /**
    * Whether any of the key's writes has been sent. It is false while the client is holding them all back until `member`
@@ -38,8 +41,8 @@ export class OverlappingWrites {
   }
 
   /**
-   * The member that has the key's pending writes, and so should get its next write too. Undefined if there are none, or
-   * if none of them was sent yet and that member is slow.
+   * The member that has the key's pending writes, and so should get its next write too, which would become a sibling at
+   * another coordinator. Undefined if there are none, or if none of them was sent yet and that member responds late.
    */
   memberOf(key: number): Member | undefined {
     const writes = this.#keys.get(key);
@@ -55,7 +58,8 @@ export class OverlappingWrites {
 
   /**
    * Registers a write of `key`. Returns false if it must wait, because earlier writes of the key are pending at a slow
-   * member. Its `resume` is called when they have ended.
+   * member. Its `resume` is called when they have ended, and it can then go to another member without becoming their
+   * sibling.
    */
   begin(key: number, write: Write): boolean {
     const writes = this.#keys.get(key);

@@ -91,16 +91,19 @@ export class RawClient implements Transport {
   readonly session: ClientSession;
   readonly #gathered: GatheredPuts;
   /**
-   * The pending puts that went into a batch, by the hash of their key. Later writes of the same key wait for them, to
-   * keep their order. These promises never reject.
+   * The pending puts of `putMany` that went into a batch, one message with many values, by the hash of their key. Later
+   * writes of the same key wait for them, to keep their order. These promises never reject.
    */
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /**
-   * A random partition, whose first owner serves all watches of this client. Another is chosen after a watch has
-   * failed.
+   * A random partition, whose first available owner serves all watches of this client, so that they go to one member.
+   * Another is chosen after a watch has failed.
    */
   #watchPartition: number | undefined;
-  /** The time, by `now()`, until which watches pause after an `unauthorized` error, as when the user is signed out. */
+  /**
+   * The time, by `now()`, until which watches pause after an `unauthorized` error, as when the user is signed out. It
+   * is set only if the client has a token function, which each new attempt would call.
+   */
   #signInDueMs = 0;
 
   private constructor(session: ClientSession) {
@@ -109,7 +112,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Asks the seeds (`host:port` of peer ports, or URLs) for the ring, for at most `timeoutMs`.
+   * Connects to a cluster. It asks the seeds (`host:port` of peer ports, or URLs) for the ring until one responds or
+   * `timeoutMs` has passed, and then opens connections to the members.
    * @throws ValidationError for an invalid address, UnreachableError or TimeoutError if no seed answers.
    */
   static async connect(seeds: readonly Address[], options: ClientOptions = {}): Promise<RawClient> {
@@ -166,8 +170,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Writes a value. Without a context, it replaces no existing version. Do not modify `value` until the promise
-   * settles, because the client may send it again.
+   * Writes a value. A plain put without a context or `own` replaces no existing version. Do not modify `value` until
+   * the promise settles, because the client may send it again.
    */
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
     return promising(() => {
@@ -219,7 +223,7 @@ export class RawClient implements Transport {
 
   /**
    * Waits for the next page of changes. All watches of this client use the same member, which can share reads between
-   * them. They choose another member only after a request has failed.
+   * them. They choose another member after a request has failed, or if that member becomes slow or is disconnected.
    */
   async watch(query: WatchQuery, options: CallOptions = {}): Promise<ChangePage> {
     const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
@@ -381,7 +385,10 @@ export class RawClient implements Transport {
     return ring;
   }
 
-  /** Requests the ring immediately, not only when it is old or a member has reported a change. */
+  /**
+   * Requests the ring immediately, and connects to its members. Otherwise the client does that only when its copy is
+   * old, or a failed request suggests a change.
+   */
   async refreshRing(): Promise<void> {
     await this.session.refreshRing();
     await this.session.warmUp();
@@ -452,7 +459,10 @@ export class RawClient implements Transport {
   }
 }
 
-/** Shortens a key's hash to 30 bits, because a small integer is the cheapest key for a `Map`. */
+/**
+ * Shortens a key's hash to 30 bits, for the `Map` of writes in flight, because a small integer is the cheapest key for
+ * a `Map`.
+ */
 function writtenKeyOf(hash: bigint): number {
   return low32(hash) >>> 2;
 }

@@ -99,8 +99,9 @@ export class Router {
 
   /**
    * Chooses the member for a request on a strongly consistent key or a document. It takes the first connected owner
-   * that is not slow, however busy that is, because the other owners would only forward the request to it. If an owner
-   * is skipped by mistake, the cost is at most that one extra hop.
+   * that is not slow and has not just rejected a request, however busy that is, because the other owners would only
+   * forward writes to it. If all are slow, it takes the least slow one, and if no owner qualifies, {@link choose}
+   * decides. If an owner is skipped by mistake, the cost is one extra hop.
    */
   chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
     let best: Member | undefined;
@@ -113,12 +114,13 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, but for a read. If the previous read has not been sent yet and its member also owns this
-   * partition, the read goes to that member too. Sending a message costs as much as several reads, and the two reads
-   * then also share the messages between the owners.
+   * Like {@link choose}, but for a read. If the previous read's member still has unsent requests, owns this partition,
+   * and is neither overloaded nor late, this read goes to that member too. Sending a message costs as much as several
+   * reads, and the two reads then also share the messages between the owners.
    *
-   * A busy client loads the owners one after another, always in the same order, instead of spreading its reads evenly.
-   * A member that works without pauses, on keys that it has just read, needs less time for each read.
+   * A busy client, which has recently had `SHARED_LOAD_MAX` requests pending at one member, loads the owners one after
+   * another, always in the same order, instead of spreading its reads evenly. A member that works without pauses, on
+   * keys that it has just read, needs less time for each read.
    */
   chooseReader(partition: number, tried: readonly Member[]): Member | undefined {
     const last = this.#lastReader;
@@ -132,8 +134,10 @@ export class Router {
 
   /**
    * Chooses the member for any request if the seeds are URLs. Every URL accepts all requests, so the client stays with
-   * one until that fails or is slow. If the best URL is not connected, it connects to all, and prefers the one whose
-   * last failure is longest ago. `favourite`, which has pending writes of the same key, is kept even if it is slow.
+   * one until that fails or is slow. It prefers a URL that is connected, then one that is not in a backoff, then one
+   * that is not slow, and then the one whose last failure is longest ago. If the best is not connected, it connects to
+   * all that are not in a backoff. `favourite`, which has pending writes of the same key, is kept even if it is slow,
+   * so that those writes do not become siblings.
    */
   chooseUrl(tried: readonly Member[], favourite?: Member): Member | undefined {
     if (favourite?.ready === true && rankOf(favourite) > 0 && !tried.includes(favourite)) return favourite;

@@ -13,7 +13,10 @@ export const SLAB_BYTES_FULL = 128 * 1024;
  * thousands of watchers at once, each on its own connection.
  */
 const SLAB_BYTES_FIRST = 1024;
-/** A send buffer (slab) that a large frame has enlarged beyond this size is not reused. */
+/**
+ * A send buffer (slab) that a large frame has enlarged beyond this size is not reused, so that the pool does not hold
+ * on to that much memory.
+ */
 const SLAB_BYTES_KEPT = 3 * SLAB_BYTES_FULL;
 const SLABS_KEPT = 16;
 

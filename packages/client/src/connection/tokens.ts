@@ -13,14 +13,16 @@ import { reasonOf } from "../base/errors.js";
 export type Token = string | (() => string | PromiseLike<string>);
 
 /**
- * After the token function has failed, it is not called again for this long. The pause doubles with each further
- * failure, up to `PAUSE_MAX_MS`.
+ * After the program's token function has failed to give the client a token, it is not called again for this long,
+ * unless a browser's network returns or its tab is shown. The pause doubles with each further failure, up to
+ * `PAUSE_MAX_MS`.
  */
 const PAUSE_FIRST_MS = 100;
 const PAUSE_MAX_MS = 2_000;
 /**
- * If the token function has not returned after this long, it may be called again. The result of the earlier call is
- * still used if it arrives first.
+ * If the program's token function has not returned after this long, it may be called again. If the client has no token
+ * meanwhile, the result of the earlier call is still used if it arrives first. If it still has a grant, and has only
+ * asked for one with new permissions, it stops waiting and keeps that grant.
  */
 export const PATIENCE_MS = 10_000;
 
@@ -35,7 +37,10 @@ export class Tokens {
    * is still the current one.
    */
   generation = 0;
-  /** Whether a member has accepted the current token. */
+  /**
+   * Whether a member has accepted the current token in a handshake. If so, a later rejection probably means that the
+   * token has expired, so a watch asks for a new one at once.
+   */
   isProven = false;
   /** The error of the token function, if it has failed since it last returned a token. */
   failure: Error | undefined;
@@ -44,11 +49,15 @@ export class Tokens {
    * used, and the client acts as if it were signed out (I1285).
    */
   otherUser: string | undefined;
-  /** How many times the token function has been called. */
+  /**
+   * How many times the program's token function has been called. A request notes this number when it begins, to tell
+   * later whether a grant was fetched since.
+   */
   asks = 0;
   /**
    * The sequence number of the latest call of the token function that has returned a token. The first call has the
-   * number 1.
+   * number 1. If it is higher than `asks` was when a request began, there is no need to fetch a new grant after that
+   * request's `forbidden` error.
    */
   answered = 0;
   /** The user that this client belongs to: the `sub` claim of its first grant. */

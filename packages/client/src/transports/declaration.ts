@@ -22,14 +22,15 @@ import type { BucketModel } from "../port/user-options.js";
 type Model = { readonly [S in keyof BucketModel]-?: NonNullable<BucketModel[S]> };
 
 /**
- * What a call needs of the merge rules and indexes that the program has declared: a read needs nothing, a write needs
- * the merge rules, and a find needs its index.
+ * What a call needs of the merge rules and indexes that the program has declared in the options with which it opened
+ * the bucket: a read needs nothing, a write needs the merge rules, and a find needs its index.
  */
 export type Need = "read" | "write" | { readonly index: string };
 
 /**
- * All declarations of merge rules and indexes of one client. Bucket objects that declare the same share one
- * `Declaration`, so a program may open a bucket for each request without checking its settings each time.
+ * The merge rules and indexes that a program has declared, in the options `merge` and `indexes`, for all buckets of one
+ * client. Bucket objects that declare the same share one `Declaration`, so a program may open a bucket for each request
+ * without checking its settings each time.
  */
 export class Declarations {
   readonly #byBucket = new Map<string, Map<string, Declaration>>();
@@ -84,12 +85,13 @@ export class Declaration extends BucketKinds {
   #life = -1;
   /**
    * The error that kept the client from adding the declared rules and indexes that the bucket lacks, such as a missing
-   * permission.
+   * permission. It is set only for a permanent error, and calls that need one of those rules or indexes then fail with
+   * it.
    */
   #refusal: KvorumError | undefined;
   /**
-   * The declared merge rules for which the bucket applies something else, according to the latest settings that a
-   * response has reported.
+   * The merge rules that the program has declared, but for which the bucket applies another rule or last write wins,
+   * according to the latest settings that a response has reported. Writes that change such a path are refused.
    */
   disputes: readonly Dispute[] = [];
 
@@ -113,7 +115,8 @@ export class Declaration extends BucketKinds {
   }
 
   /**
-   * Reads the bucket's settings, and adds the declared rules and indexes that are missing.
+   * Reads the bucket's settings, and adds the declared rules and indexes that are missing. One that an operator has
+   * removed since this object's first use is not added again, unless the whole bucket was deleted.
    * @throws KvorumError if the bucket still lacks what the call needs.
    */
   async prepare(need: Need, deadline: Deadline): Promise<void> {
@@ -131,8 +134,9 @@ export class Declaration extends BucketKinds {
   }
 
   /**
-   * Compares the declared merge rules with the bucket's `settings` from a response, and updates `disputes`. This is
-   * repeated for new responses, because an operator may change the settings at any time.
+   * Compares the declared merge rules with the bucket's `settings` from a response, and lists those that the bucket
+   * contradicts in `disputes`. This is repeated for new responses, because an operator may change the settings at any
+   * time.
    */
   see(settings: MergeSettings): void {
     this.disputes = disputesOf(this.bucket, this.model.merge, settings);

@@ -42,9 +42,10 @@ export class DeclaringTransport extends PreparingTransport {
   }
 
   /**
-   * Prepares the bucket as for a write if this read begins an update (it has `lostForMs`), because the update uses the
-   * merge rules that the response reports. If that response has no rules, the bucket may have been deleted. The
-   * declared rules are then added again, and the read is repeated.
+   * Reads a key. If the read begins an update (it has `lostForMs`), the merge rules that the program has declared are
+   * first added to the bucket, as for a write, because the update uses the rules that the response reports. If that
+   * response has no rules, the bucket may have been deleted. The declared rules are then added again, and the read is
+   * repeated.
    */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const send = (each: GetOptions): Promise<ReadResult> => this.inner.get(bucket, key, each);
@@ -69,8 +70,9 @@ export class DeclaringTransport extends PreparingTransport {
    */
   async #putUnlessDisputed(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { document, patch, touch, contentType, signal, sloppy } = options;
-    // Three kinds of write need no check: one that changes only the expiry (`touch`), one without a value, and one that
-    // resolves a conflict, where a person chooses a value that they have seen.
+    // Three kinds of write cannot be merged in a way that the program does not expect, and so are sent without a check:
+    // one that stores the same value again (`touch`), one without a value, and one that resolves a conflict, where a
+    // person chooses a value that they have seen.
     if (touch !== undefined || value.length === 0 || document?.action === "decide")
       return this.inner.put(bucket, key, value, options);
     const deadline = this.deadlineOf(options);
@@ -121,9 +123,9 @@ export class DeclaringTransport extends PreparingTransport {
         return this.#restore(need, options).then(() => result);
       },
       async (error: unknown) => {
-        // Members use these codes for an increment whose merge rule is missing, and for a find whose index is missing.
-        // The bucket may have been deleted, or the member may have learned of the new settings a moment too late. So
-        // check the settings, and retry once.
+        // Members use the two error codes below for an increment whose merge rule is missing, and for a find whose
+        // index is missing. The bucket may have been deleted, or the member may have learned of the new settings a
+        // moment too late. So add what the program has declared again, and if the bucket then has it, retry once.
         const code = need === "write" ? "bad-parameter" : "not-found";
         const mayLack = error instanceof KvorumError && error.code === code && error.effect === "none";
         if (mayLack && (await this.#restore(need, options))) return send(options);
@@ -134,7 +136,8 @@ export class DeclaringTransport extends PreparingTransport {
 
   /**
    * Adds the declared rules and indexes again, after a response has suggested that the bucket was deleted. Resolves
-   * with whether the bucket now has what the call needs.
+   * with whether the bucket now has what the call needs. It resolves with false without a request if the bucket never
+   * had that, or during the pause after a failed attempt.
    */
   async #restore(need: Need, options: CallOptions): Promise<boolean> {
     const { declaration } = this;

@@ -52,9 +52,10 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Runs `work` once the bucket is of the kind that the program has asked for, such as strongly consistent. If `work`
-   * fails with `kind-fixed` because the bucket was deleted, the bucket is created again, and `work` is repeated.
-   * `isOrdered` says whether a bucket that this call creates should be ordered.
+   * Runs `work` once the bucket is of the kind that the program has asked for, such as strongly consistent. If that was
+   * only known from the cache, and `work` fails with `kind-fixed`, the bucket has probably been deleted. It is then
+   * created again, and `work` is repeated once. `isOrdered` says whether a bucket that this call creates should be
+   * ordered.
    */
   using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
@@ -96,7 +97,10 @@ export abstract class BucketKinds {
     });
   }
 
-  /** Reads the bucket's settings, changes them if needed, and adds the bucket to `known` and `used`. */
+  /**
+   * Reads the bucket's settings, and changes them if they are not what the program has asked for. An implementation
+   * that adds the bucket to `known` and `used` is not called again by later calls of `ensure` and `ensureOnce`.
+   */
   protected abstract create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void>;
 }
 

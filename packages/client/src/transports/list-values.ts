@@ -12,14 +12,15 @@ import type { KeyQuery } from "../port/transport.js";
 
 export interface ValuePage {
   /**
-   * Decodes the entries of the page. It is a function, so that the caller can request the next page first. `value` is
-   * undefined for a key that must be read with a get of its own, for example because it has siblings.
+   * Decodes the entries of the page. This is a function, so that the caller can request the next page first, and decode
+   * while it waits. `value` is undefined for a key that must be read with a get of its own, for example because it has
+   * siblings.
    */
   readonly entries: () => { readonly key: string; readonly value: RawSibling | undefined }[];
   readonly cursor: string | undefined;
 }
 
-/** Requests one page of a bucket's keys with their values. */
+/** Requests one page of a bucket's keys with their values, for `kvorum export`. */
 export async function listValues(
   { session }: RawClient,
   bucket: string,

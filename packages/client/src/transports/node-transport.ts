@@ -115,7 +115,10 @@ export class NodeTransport implements Transport {
   readonly #waiting = new Map<(reason: unknown) => void, RequestKind | undefined>();
   readonly #keepAlive = new KeepAlive(() => this.#waiting.size > 0);
   readonly #end = new AbortController();
-  /** For each pending watch, the `Hangup` by which the node is told to end it. */
+  /**
+   * For each pending watch, the `Hangup`, a signal that tells the node to end the watch. All are triggered if the node
+   * leaves its cluster or fails.
+   */
   readonly #hangups = new Set<Hangup>();
   #whyEnded: string | undefined;
   #closing: Promise<void> | undefined;
@@ -308,7 +311,8 @@ export class NodeTransport implements Transport {
 
   /**
    * Runs a change or deletion of a bucket. The node's API takes no timeout for those, so the call's timeout is enforced
-   * here. A `Hangup` tells the node when the call has ended, so that it does not make the change afterwards.
+   * here. A `Hangup`, which works like an abort signal, tells the node when the call has ended, so that the node does
+   * not begin the change afterwards.
    */
   #changeBucket(
     kind: "client-set-bucket" | "client-delete-bucket",
@@ -323,8 +327,8 @@ export class NodeTransport implements Transport {
   }
 
   /**
-   * Passes one request to the node, and resolves with its response. The node itself enforces the timeout. `request`
-   * tells `close` whether the call may have written, so reads can omit it.
+   * Passes one request to the node, and resolves with its response. There is no timer here: `run` gets the timeout, for
+   * the node to enforce. `request` tells `close` whether the call may have written, so reads can omit it.
    */
   #ask<T>(
     { timeoutMs, signal, trace }: CallOptions,

@@ -4,12 +4,15 @@
  */
 
 const ID_BYTES = 16;
-/** The size of the counter in an operation ID. Seven bytes hold every integer that a JavaScript number can count to. */
+/**
+ * The size of the counter in an operation ID, the idempotency key that the client generates for a write. Seven bytes
+ * hold every integer that a JavaScript number can count to.
+ */
 const COUNTER_BYTES = 7;
 
 /**
- * Returns a function that generates unique operation IDs. Each consists of random bytes, which are the same for all its
- * IDs, followed by a counter.
+ * Returns a function that generates unique operation IDs, which serve as the idempotency keys of writes. Each consists
+ * of random bytes, which are the same for all IDs of that function, followed by a counter.
  */
 export function operationIds(): () => Uint8Array {
   const name = crypto.getRandomValues(new Uint8Array(ID_BYTES - COUNTER_BYTES));

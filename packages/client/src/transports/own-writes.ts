@@ -32,8 +32,8 @@ export class OwnWritesTransport extends TransportAround {
   readonly #writes: Recent<OwnWrite>;
   /**
    * The keys that the program has recently read, and not written since. A put of such a key without a context causes a
-   * warning, because it may lose a concurrent update. The client warns only once, and this field is undefined
-   * afterwards.
+   * warning, because it may overwrite what another part of the program has written since that read. The client warns
+   * only once, and this field is undefined afterwards.
    */
   #read: LastReads | undefined = new LastReads();
   #begun = 0;
@@ -76,9 +76,10 @@ export class OwnWritesTransport extends TransportAround {
   }
 
   /**
-   * Sends a patch, and remembers the resulting context only if this was certainly its first attempt. The response to a
-   * repeated patch has the key's current state, whose context may cover later writes of other clients. This client's
-   * next put must not replace those.
+   * Sends a patch. This client's next put of the key without a context replaces what the patch's context covers. So
+   * that context is remembered only if the patch cannot be a repeat: it was not retried, and has no idempotency key
+   * from the program. The response to a repeated patch has the key's current state, whose context may cover later
+   * writes of other clients. This client's next put must not replace those.
    */
   #patch(bucket: string, key: Key, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { trace = { target: undefined, retries: 0, hedged: false }, idempotencyKey } = options;
@@ -92,17 +93,17 @@ export class OwnWritesTransport extends TransportAround {
     return writing.then((result) => {
       if (isOwn?.() === false) return result;
       const known = this.#writes.get(name);
-      // Overlapping writes may complete in any order, so keep the context of the one that began last. That write has
-      // replaced the earlier one, either through its context or because the coordinator recognized both as this
-      // client's.
+      // Overlapping writes of a key may complete in any order, so keep the context of the one that began last. That
+      // write has normally replaced the earlier one, either through its context or because the coordinator recognized
+      // both as this client's.
       if (known === undefined || known.place < place) this.#writes.set(name, { context: result.context, place });
       return result;
     });
   }
 
   #noteRead(bucket: string, key: Key, read: ReadResult): ReadResult {
-    // Remember the read even if the key has no value, because the program may base its next put on the key being
-    // missing.
+    // Remember the read, in order to warn of a put that follows it without its context. Do so even if the key has no
+    // value, because the program may base its next put on the key being missing.
     this.#read?.add(bucket, key);
     return read;
   }

@@ -15,19 +15,20 @@ import { TransportAround } from "../port/around.js";
 import type { Transport } from "../port/transport.js";
 
 /**
- * How many reads of a bulk call may run in parallel until the first response shows how large the values are. It is
- * small, because each value may have 16 MiB.
+ * How many reads of a bulk call such as `getMany` may run in parallel until the first response shows how large the
+ * values are. It is small, because each value may have 16 MiB.
  */
 const FIRST_READS = 2;
 /**
- * Until one read of a bulk call has succeeded, each read that fails multiplies the number of parallel reads by this.
- * During an outage no read succeeds, so the number would otherwise stay at `FIRST_READS`, and a long list would take
- * one timeout for every two keys.
+ * Until one read of a bulk call has succeeded, each read that fails with a temporary error multiplies the number of
+ * parallel reads by this, up to the limit for bulk calls. During an outage no read succeeds, so the number would
+ * otherwise stay at `FIRST_READS`, and a long list would take one timeout for every two keys.
  */
 const OUTAGE_GROWTH = 4;
 /**
- * Each read counts against the limit on bytes in flight with this many times the mean size of the responses so far. The
- * margin is there because values differ in size.
+ * A bulk call limits its bytes in flight, but does not know the size of a response in advance. So each of its reads
+ * counts as this many times the mean size of the call's responses so far. The margin is there because values differ in
+ * size.
  */
 const READ_MARGIN = 2;
 

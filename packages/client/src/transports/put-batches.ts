@@ -17,8 +17,8 @@ import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "../connection/ask-put
 /** One batch has at most this many values. */
 const VALUES_MAX = 256;
 /**
- * The timeout of one batch. It is generous, because a member writes a batch only if much of the request's timeout is
- * still left.
+ * The timeout of one batch of puts. It is generous, because a member writes a batch only if much of the request's
+ * timeout is still left.
  */
 const TIMEOUT_MS = 10_000;
 /**
@@ -36,7 +36,8 @@ const BATCHES_AT_MEMBER_MAX = 4;
 /** If values of a batch must be sent again as single puts, how many of those puts run in parallel. */
 const AGAIN_AT_ONCE = 32;
 /**
- * After this many failed batches in a row, batching stops, and all values are sent as single puts.
+ * After this many batches in a row have failed as a whole, no further values are accepted for batches, and the caller
+ * sends them as single puts.
  */
 const FAILURES_MAX = 3;
 
@@ -74,7 +75,7 @@ class Batch<T> {
 export class PutBatches<T> {
   readonly #options: PutBatchesOptions<T>;
   readonly #nextId = operationIds();
-  /** The batches that still accept values, by the member that will get them. */
+  /** The batches that still accept values, by the address of their keys' first owner. */
   readonly #open = new Map<Address, Batch<T>>();
   readonly #sent = new Set<Batch<T>>();
   #failures = 0;
@@ -83,7 +84,10 @@ export class PutBatches<T> {
     this.#options = options;
   }
 
-  /** Whether a value of this size may be added. If not, the caller must write it with a single put. */
+  /**
+   * Whether a value of this size may be added to a batch. That is not so for a large value, or after several batches in
+   * a row have failed. If not, the caller must write it with a single put.
+   */
   takes(bytes: number): boolean {
     return bytes <= VALUE_BYTES_MAX && this.#failures < FAILURES_MAX;
   }
@@ -111,7 +115,7 @@ export class PutBatches<T> {
 
   /**
    * Provides backpressure: waits while too many batches are in flight. If none is in flight, it sends the partly filled
-   * ones, because the next value may be a long time coming.
+   * ones, because it may be long before the caller adds the values that would fill them.
    */
   async settled(): Promise<void> {
     while (this.#sent.size >= BATCHES_IN_FLIGHT_MAX) await Promise.race([...this.#sent].map(({ ended }) => ended));
@@ -160,8 +164,8 @@ export class PutBatches<T> {
     if (again.length === 0) return;
     const next = async (): Promise<void> => {
       for (let at = again.pop(); at !== undefined; at = again.pop()) {
-        // The single put counts as a first attempt only if the member has said that it did not write the value.
-        // Otherwise it is marked as a retry, so that the coordinator looks for the earlier write.
+        // The single put counts as a first attempt only if the member has said that it did not write the value
+        // (`alone`). Otherwise it is marked as a retry, so that the coordinator looks for the earlier write.
         const attempt = results?.[at] === "alone" ? 1 : 2;
         await this.#alone(values[at] as Value<T>, contentType, attempt);
       }

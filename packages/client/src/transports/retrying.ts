@@ -40,12 +40,14 @@ const PAUSE_MAX_MS = 1_000;
 const LEFT_MIN_MS = 5;
 /**
  * The shortest timeout that one attempt gets, provided that the call has that much time left. An attempt normally gets
- * half of the call's remaining time, so that an unresponsive member does not use up all of it.
+ * half of the call's remaining time, so that an unresponsive member does not use up all of it. The first attempt of a
+ * request on a strongly consistent key gets no more than this, unless it is an update's read.
  */
 const ATTEMPT_MIN_MS = 1_000;
 /**
- * The timeout for the first attempt of an update's read. It is longer than `ATTEMPT_MIN_MS`, because the member may
- * queue the read behind other clients' updates of the key.
+ * The longest timeout for the first attempt of an update's read, after which the client retries, usually at another
+ * owner. It is longer than `ATTEMPT_MIN_MS`, because the member may queue the read behind other clients' updates of the
+ * key.
  */
 const TURN_WAIT_MS = 1_500;
 
@@ -63,13 +65,13 @@ interface CallTime {
   readonly timeoutMs: number;
   readonly endMs: number;
   /**
-   * Whether the timeout is the default, and was not set by the program. An attempt may then exceed the timeout for as
-   * long as a large value is in transit.
+   * Whether the timeout is the default, and was not set by the program. An attempt may then exceed the timeout by the
+   * time that a slow network takes, for example to connect or to transfer a large value.
    */
   readonly isDefault: boolean;
   /**
    * By how many milliseconds the client's default timeout exceeds its usual value, to allow for a connection with high
-   * latency.
+   * latency. This part is left out when the call's time is divided among its attempts.
    */
   readonly grownMs: number;
   readonly window: CallWindow;
@@ -79,8 +81,9 @@ export class RetryingTransport extends TransportAround {
   readonly #nextId = operationIds();
   readonly #window = new CallWindow(sharedLimits.clientCallsInFlightMax);
   /**
-   * Limits the requests in flight for locks, separately from all other requests. So other calls cannot delay a lock in
-   * the client's queue, and many waiters for a lock cannot delay other calls.
+   * Limits the requests in flight for the client's distributed locks (those with `isUrgent`), separately from all other
+   * requests. So other calls cannot delay a lock in the client's queue, and many waiters for a lock cannot delay other
+   * calls.
    */
   readonly #urgentWindow = new CallWindow(sharedLimits.clientCallsInFlightMax);
 
@@ -141,8 +144,9 @@ export class RetryingTransport extends TransportAround {
   }
 
   /**
-   * Requests for a bucket's settings go ahead of the queued calls (`isNextStep`). A call, a lock or a watch may need
-   * the settings before its first request, and would otherwise wait in the queue twice.
+   * Reads a bucket's settings, with retries. If the client has too many requests in flight, this one goes ahead of the
+   * queued calls (`isNextStep`). A call, a lock or a watch may need the settings before its first request, and would
+   * otherwise wait in the queue twice.
    */
   override bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
     return this.#run("read", { ...options, isNextStep: true }, (each) => this.inner.bucketConfig(bucket, each));
@@ -233,17 +237,19 @@ export class RetryingTransport extends TransportAround {
       if (error.code === "transaction-conflict") conflict = error;
       if (!isPassing(error)) throw said(error, mayHaveArrived, call);
       // When the time is up, report a transaction conflict if any attempt had one. The last attempt has the least time,
-      // so under contention it can time out at any step, and its error would wrongly blame the owners.
+      // so under contention it can time out at any step, and its error would wrongly suggest that the keys' owners are
+      // unavailable.
       if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
-      // During a flood, a retry would take the place of a fresh call. So only a call that has work to lose goes on: one
-      // with other requests, or a write that may have taken effect.
+      // While the program makes calls faster than the cluster responds (a flood), a retry would take the place of a
+      // fresh call. So retry only if giving up would waste work: if the request continues a call or is part of a bulk
+      // call, or is a write that may have taken effect.
       const hasWorkToLose = mayHaveArrived || options.isNextStep === true || options.bulk !== undefined;
       if (!hasWorkToLose && call.window.isFlooded) throw said(error, false, call);
       if (options.trace !== undefined) options.trace.retries++;
       try {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });
-        // If no earlier attempt can have reached a node, send this one with the first attempt's number. If that is 1,
-        // the coordinator need not look for an earlier attempt.
+        // If no earlier attempt can have taken effect, send this one with the first attempt's number. If that is 1, the
+        // coordinator need not look for an earlier attempt.
         const counted = mayHaveArrived ? attempt : options.attempt;
         const spentMs = Math.ceil(now() - (call.endMs - call.timeoutMs));
         // Give up if the call is far past its timeout. The machine may have been suspended during the pause, perhaps
@@ -254,8 +260,9 @@ export class RetryingTransport extends TransportAround {
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
-        // Unlike a first attempt, a retry waits for its whole timeout even if the member does not respond to pings
-        // (`isImpatient: false`), so that a member behind a very slow network still gets the time to respond.
+        // The first attempt of a transaction or a strongly consistent request gives up early on a member that does not
+        // respond to pings. But a retry waits for its whole timeout (`isImpatient: false`), so that a member behind a
+        // very slow network still gets the time to respond.
         const time = { timeoutMs: attemptMs(call, leftMs), limitMs: limitMs(call, leftMs), isImpatient: false };
         return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });
       } catch (again) {
@@ -270,8 +277,9 @@ function limitMs({ isDefault }: CallTime, leftMs: number): number {
 }
 
 /**
- * Returns the timeout for one attempt: half of the time that is left, but at least `ATTEMPT_MIN_MS`. The allowance for
- * network latency (`grownMs`) is left out first, because the connection adds the latency to each attempt itself.
+ * Returns the timeout for one attempt: half of the time that is left, but at least `ATTEMPT_MIN_MS` if that much is
+ * left. The allowance for network latency (`grownMs`) is left out first, because the connection adds the latency to
+ * each attempt itself.
  */
 function attemptMs({ grownMs }: CallTime, leftMs: number): number {
   const ownMs = Math.max(leftMs - grownMs, Math.min(leftMs, sharedLimits.requestTimeoutMs));

@@ -31,8 +31,9 @@ export class SessionTransport extends TransportAround {
     // check.
     if (options.consistent === true) return this.inner.get(bucket, key, options);
     const name = nameOf(bucket, key);
-    // Look up what the session has seen of the key now, before the read begins. A write that completes during the read
-    // is concurrent with it, so the read need not return that write.
+    // A session's read must not return anything older than what the session has already read or written. Look that up
+    // now, before the read begins. A write that completes during the read is concurrent with it, so the read need not
+    // return that write.
     const known = this.#memory.known(name);
     const endMs = now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
@@ -63,7 +64,7 @@ export class SessionTransport extends TransportAround {
   /**
    * Repeats a read whose response was older than what the session has seen (`known`). It reads from all primary
    * replicas, until the response is recent enough or shows that the key was deleted and garbage collected. It throws
-   * `session-not-met` if neither happens by `endMs`.
+   * `session-not-met` if neither happens by `endMs`, or the error of a read that fails.
    */
   async #askAll(bucket: string, key: Key, known: Knowledge, options: GetOptions, endMs: number): Promise<ReadResult> {
     for (let attempt = 0; ; attempt++) {

@@ -12,9 +12,9 @@ import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } 
 
 export class TrackingTransport extends TransportAround {
   /**
-   * Reads a key, and if a live query's function is running, reports the read to that query. The read that begins an
-   * update (it has `lostForMs`) is not reported. It may be shared with updates from other code, so it cannot be
-   * attributed to the live query.
+   * Reads a key, and if a live query's function is running, reports the read to that query, which warns if it does not
+   * watch the key. The read that begins an update (it has `lostForMs`) is not reported. It may be shared with updates
+   * from other code, so it cannot be attributed to the live query.
    */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);

@@ -21,8 +21,9 @@ import { now, timeOutAfter } from "./time.js";
 const RESERVE = 1 / 8;
 /**
  * A request in the client's queue counts as late once only this fraction of its timeout is left, and at most
- * `LATE_MAX_MS`. If much newer requests wait behind it, it is then rejected instead of sent, because it would time out
- * anyway. That matters until a flood is recognized.
+ * `LATE_MAX_MS`. If much newer requests wait behind it, it is then rejected instead of sent, because it would probably
+ * time out anyway. This rule matters only until the queue is found to keep growing (a *flood*), after which requests
+ * are rejected much earlier.
  */
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
@@ -42,16 +43,23 @@ interface Waiting {
   next?: Waiting;
 }
 
-/** What decides whether a queued call is shed during a flood. */
+/**
+ * The properties of a queued call that decide when it is rejected unsent (*shed*) during a *flood*, that is, while the
+ * client's queue keeps growing because calls arrive faster than the cluster responds.
+ */
 export interface Patience {
-  /** The call may wait for a small share of this. */
+  /**
+   * The call's timeout. While the client's queue keeps growing, the call is rejected unsent once it has waited there
+   * for a fraction of this time, which `FloodWatch` sets.
+   */
   readonly timeoutMs: number;
   readonly bulk?: Bulk | undefined;
 }
 
 /**
- * Shared by the requests of one bulk call, such as `getMany`. Once one of them was sent, the others are not shed.
- * Otherwise nearly every bulk call would lose some of its keys.
+ * Shared by the requests of one bulk call, such as `getMany`. While the client's queue keeps growing, it rejects
+ * requests that have waited only briefly. Once one request of a bulk call was sent (`hasBegun`), the others are exempt
+ * from that. Otherwise nearly every bulk call would lose some of its keys.
  */
 export interface Bulk {
   hasBegun: boolean;
@@ -71,7 +79,10 @@ class Queue {
   /** The entry just before the first waiting request. It is a placeholder, or the entry that has left last. */
   head: Waiting = {};
   tail = this.head;
-  /** The deadline of the request that was queued last, in milliseconds on the clock of `now()`. */
+  /**
+   * The deadline of the request that was queued last, in milliseconds on the clock of `now()`. If the oldest request is
+   * about to time out, this shows whether much newer ones wait behind it.
+   */
   endMs = 0;
 
   /** The oldest request that still waits. */
@@ -111,7 +122,8 @@ export class CallWindow {
   /**
    * Queues a request for which {@link tryEnter} has failed, and resolves when it has a slot. It waits for at most
    * `queueMs`.
-   * @throws OverloadedError if it gets no slot in time.
+   * It also rejects if the call is aborted or the client is closed.
+   * @throws OverloadedError if it gets no slot in time, or earlier if the queue is overloaded and drops old requests.
    */
   enter(
     queueMs: number,
@@ -123,7 +135,9 @@ export class CallWindow {
     const sinceMs = now();
     const endMs = (queue.endMs = sinceMs + queueMs);
     const lateMs = Math.min(LATE_MAX_MS, queueMs * LATE_SHARE);
-    // Shed here too, or a flood would seem to have ended whenever no response comes for a second.
+    // While calls arrive faster than the cluster responds (a flood), reject the queued calls that have waited too long.
+    // `leave` does that too, but only when a request ends. A flood counts as over after a second without such a
+    // rejection, so it would otherwise seem to end whenever no response comes for that long.
     if (this.#watch.isFlooded(sinceMs)) this.#admitNewCalls(sinceMs);
     if (!isNextStep) this.#watch.arrived(sinceMs, queue.first === undefined);
     return new Promise((resolve, reject) => {
@@ -152,7 +166,11 @@ export class CallWindow {
     if (++bulk.running > BULK_COUNTED_MAX) this.#uncounted++;
   }
 
-  /** `hasFailed` says that the request has ended with a temporary error, such as a timeout. */
+  /**
+   * Frees the slot of a request that has ended, and lets queued requests start. `hasFailed` says that the request has
+   * ended with a temporary error, such as a timeout. It then does not count as served when the client judges whether
+   * the cluster keeps up.
+   */
   leave(hasFailed = false, bulk?: Bulk): void {
     if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;
     this.#running--;

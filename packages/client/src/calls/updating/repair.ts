@@ -12,8 +12,8 @@ import { checkResult } from "./result-check.js";
 import type { Held } from "./target.js";
 
 /**
- * Returns the codec without its schema, to decode a value whose read has failed with the error `refusal`. If the schema
- * cannot have caused `refusal`, this rethrows it.
+ * Returns the codec without its schema, so that an update can decode and repair a value whose read has failed with the
+ * error `refusal`. If the schema cannot have caused that error, this rethrows it.
  */
 export function uncheckedAfter<T>(refusal: unknown, codec: Codec<T>): Codec<T> {
   const unchecked = schemaOf(codec) && aidsOf(codec).unchecked;
@@ -46,9 +46,9 @@ export async function repaired<T>(
   await checkResult(codec, undefined, undefined, next);
   const valid = await encoded(codec, next, version);
   const shown = await accepted(codec, { bytes: valid, contentType }, deadline);
-  // Put back the stored fields that the schema hides or that the update's function has not changed, as any edit does,
-  // because another version of the program may need them. A field is put back only if the schema's output for the value
-  // stays the same with it.
+  // Put back the stored fields that the schema hides or that the update's function has not changed, as an update of a
+  // valid value does, because another version of the program may need them. A field is put back only if the schema's
+  // output for the value stays the same with it.
   const exact = aidsOf(unchecked).exact as ExactFormat;
   const result = exact.decode(valid);
   const readsTheSame = async (): Promise<boolean> =>

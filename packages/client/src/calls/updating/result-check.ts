@@ -12,7 +12,8 @@ import type { Held } from "./target.js";
 /**
  * Checks the `result` of an update function. `given` is the argument that the function got, decoded from the stored
  * value `start`. The result is rejected if it is undefined, or if the function has modified its argument and then
- * returned a different type, such as a number for an object. Only the check for that modification is asynchronous.
+ * returned a different type, such as a number for an object. The latter catches mistakes such as `x => x.list.push(1)`.
+ * A promise is returned only if the types differ, and the argument must be checked for a modification.
  * @throws ValidationError `bad-value`
  */
 export function checkResult<T>(

@@ -40,8 +40,8 @@ export interface Target<T> {
   readonly options: Pick<Expiry, "ttl">;
   /**
    * Set if the update's result is built from the value that its function returned, and not from the cluster's response.
-   * A schema may add defaults to that value or convert it, so the encoded value is then decoded again, to return what a
-   * read would.
+   * If a read could give a different value, for example because a schema adds defaults, the encoded value is then
+   * decoded again, to return what a read would.
    */
   readonly needsOutput?: boolean;
   /**
@@ -61,13 +61,13 @@ export interface Leader {
 }
 
 /**
- * Sends the read and the write for an update, and for the queued updates that share them (a *round*). Each update has
- * one of these objects, and a round uses that of its oldest update.
+ * Sends the read and the write for an update of a key. Updates of one key that are queued in the client share a read
+ * and a write. Each has one of these objects, and the shared requests are sent through that of the oldest.
  */
 export interface Requests {
   /**
-   * Whatever affects the requests, such as the transport and the quorums. Updates share a read and a write only if
-   * these lists have identical elements.
+   * Whatever affects the requests, such as the transport and the quorums. Queued updates of a key share a read and a
+   * write only if these lists have identical elements.
    */
   readonly sharing: readonly unknown[];
   /**
@@ -89,8 +89,8 @@ export interface Requests {
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /**
    * Called after a member has rejected the update's read or write as invalid. Returns true if the next attempt will
-   * send it in a different way, such as without a reservation, so that the updates should be retried instead of
-   * failing.
+   * send it in a different way, such as without reserving the key through a transaction, so that the updates should be
+   * retried instead of failing.
    */
   yields?(): boolean;
   /**
@@ -125,7 +125,8 @@ export interface Base {
 
 /**
  * The options of the write for a batch of updates. `isImmediate` means that the write directly follows the read: there
- * was no write in between, and no update's function has waited for I/O or a timer.
+ * was no write in between, and no update's function has waited for I/O or a timer. The program then cannot have learned
+ * of a newer write, so a document's owner may skip reading the other replicas again before it writes.
  */
 export type Writing = Expiry & { readonly explain: boolean; readonly isImmediate: boolean };
 
@@ -142,8 +143,9 @@ export interface Caller {
 export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
   /**
-   * The key's state after this write, from which further updates can continue without a new read. If this field is
-   * missing, they wait for the next read.
+   * The key's state after this write. If a batch of updates was written early, because the next update's function is
+   * waiting for I/O, that update can continue from this state without a new read. If this field is missing, it runs
+   * again after the next read.
    */
   readonly next?: Base;
   /**

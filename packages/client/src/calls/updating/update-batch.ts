@@ -22,8 +22,10 @@ export class UpdateBatch {
   readonly #steps: AppliedUpdate[] = [];
 
   /**
-   * `isImmediate` says whether the write will directly follow the read in `base`: with no other write in between, and
-   * without an update's function having waited for I/O or a timer.
+   * `base` has the value from which the updates start. `isImmediate` says whether the write will directly follow the
+   * read of that value: with no other write in between, and without an update's function having waited for I/O or a
+   * timer. The program then cannot have learned of a newer write since the read. A document's write carries this flag,
+   * which lets the owner skip reading the other replicas again. Other kinds of keys ignore it.
    */
   constructor(
     readonly base: Base,
@@ -44,8 +46,9 @@ export class UpdateBatch {
     } else {
       const { ttl } = update.options;
       this.#expiry = ttl === undefined ? (this.#expiry ?? { ttl: update.target.options.ttl }) : { ttl };
-      // Give the intermediate value a made-up version that the key never has. If this update's caller passes it as
-      // `ifVersion`, the condition fails. That is right, because the write would replace the batch's later updates,
+      // Only the batch's last value is written, and gets a real version. So give this value a made-up version, which a
+      // strongly consistent update returns if later updates follow it in the batch. If its caller passes that as
+      // `ifVersion`, the condition fails. That is right, because such a write would replace the batch's later updates,
       // which that caller has not seen.
       const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
       // One write will contain all updates of the batch. So if the key was missing, carry along the initial value from
@@ -85,8 +88,8 @@ export class UpdateBatch {
 }
 
 /**
- * Computes the expiration time to report for an intermediate value of a batch. It has to be computed here, because only
- * the last value is written, so the cluster reports only that one's expiry.
+ * Computes the expiration time to report for an update that shares its write with later updates of the key. It has to
+ * be computed here, because only the last value is written, so the cluster reports only that one's expiry.
  */
 function endOf({ ttl, expires }: Expiry): number | undefined {
   const seconds = secondsOf(ttl);

@@ -30,7 +30,10 @@ export class UpdateLines {
     return update.result;
   }
 
-  /** Runs one key's queued updates, round after round, until the queue is empty. Never rejects. */
+  /**
+   * Runs one key's queued updates until the queue is empty. In each round, the updates at its front share one read, run
+   * their functions one after the other, and share one write. Never rejects.
+   */
   async #run(name: string, line: Line): Promise<void> {
     /**
      * How many of the next updates get a read and a write of their own. It is set after a combined write was rejected
@@ -46,8 +49,9 @@ export class UpdateLines {
         await round(first, updates);
       } catch (error) {
         // If the read or the write was rejected as invalid, for example as too large, do not fail all updates that
-        // shared it. The cause may be the reservation of the key that came with the request, and then they are retried
-        // without one. Or the cause may be just one of the updates, and then they are retried one by one.
+        // shared it. If the request has reserved the key against other writers, the cause may be the lower size limit
+        // of the transaction that this takes, and they are retried without a reservation. Or the cause may be just one
+        // of the updates, and then they are retried one by one.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {
@@ -96,9 +100,9 @@ async function change(base: Base, updates: Line): Promise<void> {
       if (isWaiting && !batch.isEmpty) {
         const { held } = batch;
         const next = (await batch.write())?.next;
-        // Stop if the key's value is not the one that was just written. During a failure, the write may have been
-        // merged with concurrent ones, which this update's function has not seen. The update then runs again after the
-        // next read.
+        // Stop if the key's value is not the one that was just written. For example, during a network partition a
+        // document's write may have been merged with concurrent ones, which this update's function has not seen. The
+        // update then runs again after the next read.
         if (!held || !next?.held || !equalBytes(held.bytes, next.held.bytes)) return;
         batch = new UpdateBatch(next);
       }
@@ -112,8 +116,8 @@ async function change(base: Base, updates: Line): Promise<void> {
 
 /**
  * Handles the failure of a read or write that queued updates share. Updates that were not part of the request stay
- * queued. The others run again if the write has failed because another client changed the key first, and otherwise fail
- * with `error`.
+ * queued. The others run again if their write was conditional and has failed because another client changed the key
+ * first, and otherwise fail with `error`.
  */
 function recover(line: Line, error: unknown): void {
   for (const update of line) {

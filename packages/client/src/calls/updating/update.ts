@@ -64,9 +64,9 @@ export class Update<T, Result = unknown> {
   }
 
   /**
-   * Decodes `held`, runs the update's function on it, and encodes the result. Each update decodes its own copy, so a
-   * function that modifies its argument does not affect other updates. Errors are returned as `{ error }`, so this
-   * never throws or rejects.
+   * Decodes `held`, the key's value, runs the update's function on it, and encodes the result. If the key has no value,
+   * the function gets the option `initial`, or undefined. Each update decodes its own copy, so a function that modifies
+   * its argument does not affect other updates. Errors are returned as `{ error }`, so this never throws or rejects.
    */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
     if (held === undefined && this.options.ifExists === true) return { error: noValueError() };
@@ -155,8 +155,8 @@ export class Update<T, Result = unknown> {
 }
 
 /**
- * Returns the deadline for a request that several updates share: the latest of their deadlines. An update's signal
- * aborts the request only if that update is alone in it, and its write is unconditional (`runsOnce`).
+ * Returns the deadline for a request that several updates share: slightly before the latest of their deadlines. An
+ * update's signal aborts the request only if that update is alone in it, and its write is unconditional (`runsOnce`).
  */
 export function sharedBy(updates: readonly Caller[]): Deadline {
   const { deadline, requests } = updates.reduce((last, each) =>
