@@ -7,7 +7,10 @@ import { formatAddress, isWildcard, type Address } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 import { called } from "./promises.js";
 
-/** Listens on an address. If that fails, the error names the setting, because the operator can change it. */
+/**
+ * Listens on an address. Returns the address with the port that was bound. If that fails, the error names `setting`,
+ * the option with which the operator can change the address.
+ */
 export async function bound(
   address: Address,
   setting: string,
@@ -28,8 +31,8 @@ export async function bound(
 
 /**
  * Refuses an HTTP address that is in use, before the node starts. The HTTP server itself is bound later, when a new
- * node has already bootstrapped or joined a cluster. If it failed only then, the data directory would no longer be
- * empty at the next attempt.
+ * node has already bootstrapped or joined a cluster. If the start failed only then, it would leave a member behind in
+ * the data directory, and the next attempt would not be a first start.
  */
 export async function refuseTaken(address: Address | undefined, setting: string): Promise<void> {
   if (address === undefined) return;
@@ -55,8 +58,8 @@ export function addressText(address: Address | undefined): string {
 }
 
 /**
- * The host names that HTTP clients may use for this node. Requests for other names are refused, because a web page
- * could have pointed its own name at this node (I120).
+ * The host names that HTTP clients may use for this node. Other public names are refused, unless the TLS certificate
+ * lists them, because a hostile web page could have pointed its own domain at this node (DNS rebinding, I120).
  */
 export function hostsOf({ http, dynamodb, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
   const hosts = [http, dynamodb, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);

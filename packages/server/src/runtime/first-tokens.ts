@@ -25,7 +25,8 @@ export interface FirstTokensOptions {
   /** This member's name. */
   readonly name: string;
   /**
-   * The token with which the other nodes of a new cluster join. Undefined if this node did not bootstrap the cluster.
+   * The token with which the other nodes of a new cluster join. Undefined if none is configured, or if the cluster has
+   * other members already.
    */
   readonly joinToken: string | undefined;
   /** Create an administrator's token even if the cluster has one, because the operator has lost it. */
@@ -33,7 +34,10 @@ export interface FirstTokensOptions {
   readonly log: Log;
 }
 
-/** How long the common join token of a new cluster is valid. */
+/**
+ * How long the join token with which a cluster's first node was started stays valid. During that time, any other node
+ * can join with it.
+ */
 const FOUNDING_MS = 3_600_000;
 const NAME_CHARS_MAX = 64;
 
@@ -48,15 +52,18 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
   if (access.hasAdministrator && !isLost) return;
   const text = tokenText(randomBytes(TOKEN_BYTES));
   const id = tokenIdOf(text) as string;
-  // The file is written before the token is stored. After a crash in between, a stored token that is in no file would
-  // be useless, and would keep the next start from creating another.
+  // The file is written before the token is stored. In the other order, a crash in between would leave an
+  // administrator's token that nobody knows, and that keeps the next start from creating another.
   await writeSecret(folder, ADMIN_TOKEN_FILE, text);
   const tokenName = `admin-${name}-${id.slice(0, 4)}`.slice(-NAME_CHARS_MAX);
   await add(options, text, { kind: "access", name: tokenName, rights, buckets: [], expiresAtMs: 0 });
   log("info", "an administrator's token is in a file that only you can read", { file: join(folder, ADMIN_TOKEN_FILE) });
 }
 
-/** At the first start after a restore, revokes the backup's tokens. Returns whether this is such a start. */
+/**
+ * At the first start after a restore, revokes the access tokens from the backup, except those that the operator has
+ * named to keep, because they may have been revoked since the backup. Returns whether this is such a start.
+ */
 export function revokeRestored(access: Access, folder: string, log: Log): Promise<boolean> {
   return followRevocation(folder, async ({ createdBeforeMs, kept: ids }) => {
     const tokens = access.tokens().filter(({ id, createdAtMs }) => createdAtMs <= createdBeforeMs && !ids.includes(id));

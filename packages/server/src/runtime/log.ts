@@ -6,7 +6,10 @@ export interface LogOptions {
   readonly format: LogFormat;
   /** Events below this level are left out. */
   readonly level: LogLevel;
-  /** The node's name, for JSON: logs of several nodes are often collected in one place. */
+  /**
+   * The node's name, which each line has in the JSON format, because the logs of several nodes are often collected in
+   * one place.
+   */
   readonly node: string;
   readonly write: (line: string) => void;
 }

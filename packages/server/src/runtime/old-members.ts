@@ -13,8 +13,9 @@ import type { Certificates } from "../network/tls/certificates.js";
 
 const ANSWER_MS = 2_000;
 /**
- * The protocol version of the first probe. Old nodes can read a greeting in this version, and name their cluster in the
- * response.
+ * A starting node checks whether other members run a release that is too old, by sending them a greeting (the peer
+ * protocol's handshake). The first one uses this protocol version, which old nodes can read too, so that their response
+ * names their cluster and their version.
  */
 const COMMON_PROTOCOL = 2;
 
@@ -25,16 +26,17 @@ export interface Probing {
 }
 
 /**
- * The check for an empty data directory: probes the seeds. Rejects with a {@link ConfigError} if one runs too old a
- * release.
+ * Before a node starts on an empty data directory, probes its seeds. Rejects with a {@link ConfigError} if one runs a
+ * release that is too old to work with this one.
  */
 export async function refuseOldSeeds(probing: Probing): Promise<void> {
   await refuseRunning(probing, probing.seeds, undefined);
 }
 
 /**
- * The check for a data directory that was used before: probes the members that its cluster metadata, `meta`, lists with
- * an old release. Rejects with a {@link ConfigError} if one of them still runs it.
+ * Before a node starts on a data directory that was used before, probes the members that its cluster metadata, `meta`,
+ * lists with a release that is too old to work with this one. Rejects with a {@link ConfigError} if one of them still
+ * runs such a release.
  */
 export async function refuseOldMembers(
   probing: Probing,
@@ -62,8 +64,9 @@ async function refuseRunning(
 }
 
 /**
- * Whether the node at `address` is too old, which shows in its refusing a greeting because of this release's protocol
- * version.
+ * Whether the node at `address` runs a release that is too old to work with this one. That shows in its protocol
+ * version, or in its refusing a greeting (the handshake) because of ours. False if it does not respond, or belongs to
+ * another cluster than `cluster`.
  */
 async function runsOldRelease(probing: Probing, address: string, cluster: string | undefined): Promise<boolean> {
   const target = parseAddress(address);
@@ -80,8 +83,8 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
     // A refusal of the first greeting proves nothing, because a node of any release refuses greetings while it starts
     // or stops.
     if (answer.kind !== HELLO) return false;
-    // Greet again in this release's version. An older node puts that version into the header of its refusal only if the
-    // version is its reason.
+    // Greet again in this release's protocol version. If an older node refuses because of that version, it sends its
+    // refusal in our version, so that we can read it. Any other refusal has its own version in the header.
     const second = await greet(probing, target, context, PROTOCOL_VERSION);
     return typeof second === "object" && second.kind !== HELLO && second.protocol === PROTOCOL_VERSION;
   }
@@ -91,8 +94,8 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
 type Answer = FrameHeader | "cut off" | "silent";
 
 /**
- * Sends a greeting in the role of a joining node, which needs no token, and reads the header of the response. It does
- * not ask to join.
+ * Sends a greeting (the peer protocol's handshake) with the protocol version `protocol`, in the role of a joining node,
+ * which needs no token, and reads the header of the response. It does not ask to join.
  */
 function greet(
   { primitives }: Probing,

@@ -24,16 +24,16 @@ export interface OpenOptions extends NodeOptions, ClientDefaults {
    */
   readonly log?: Log | undefined;
   /**
-   * The other sites with which this node replicates buckets, by the link's name. `open` does not wait for them. The
-   * data directory keeps its links: repeating one changes nothing, another token or address renews it, and omitting it
-   * does not remove it.
+   * The other sites with which this node replicates buckets, by the link's name. `open` does not wait for them. Links
+   * are stored in the data directory. So at a later `open`, the same link changes nothing, one with another token or
+   * address updates the stored link, and leaving a link out does not remove it.
    */
   readonly links?: Readonly<Record<string, LinkOptions | undefined>> | undefined;
 }
 
 /**
- * A node that joins a cluster keeps trying until a seed admits it. After this time, a warning tells the program what
- * `open` is waiting for.
+ * If `open` has not started its node after this time, a process warning tells the program what it is waiting for. That
+ * can take indefinitely: for example, a node that joins a cluster keeps trying until a seed admits it.
  */
 const PATIENCE_MS = 5_000;
 

@@ -5,16 +5,17 @@ import type { EmbeddedKvorum } from "../api/embedded/embedded.js";
 import type { OpenOptions, openNode } from "./open-node.js";
 
 /**
- * The path is in a variable so that bundlers do not follow the import. The node reads files of its package, which a
- * bundle lacks.
+ * The module with the node's code, which `open` imports. The path is in a variable so that bundlers do not follow the
+ * import. The node reads files of its package, which a bundle lacks.
  */
 const NODE_MODULE = "./open-node.js";
 
 /**
  * Opens a data directory, runs a node on it in this process, and returns the same buckets as `connect`.
  *
- * Running calls and, until `close`, the ports of a member keep the process alive. An idle node without ports does not,
- * even if it has links: everything that it has acknowledged is on disk.
+ * Calls that are in progress keep the process alive. So do the node's listening ports, if it has any, until `close`. An
+ * idle node without ports lets the process exit, even if it has links to other sites. That is safe, because everything
+ * that it has acknowledged is on disk.
  * @throws ConfigError, DataFolderError or StorageError for problems that an operator can solve, with a message that
  * says how
  */

@@ -4,7 +4,10 @@ import type { Access, NodeApi, Primitives } from "@kvorum/core";
 import type { Address } from "../config/address.js";
 import type { NodeConfig } from "../config/node-config.js";
 
-/** The configuration of a node. Without `listen` it runs alone, without `http` it serves no HTTP. */
+/**
+ * The configuration of a node. Without `listen`, the address of its peer port, it cannot have other members. Without
+ * `http`, it does not serve the REST API.
+ */
 export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
   readonly http: Address | undefined;
   readonly listen: Address | undefined;
@@ -13,13 +16,16 @@ export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
 
 /**
  * The settings of a *scratch* node: a member that was restored from a backup, and runs only to be read (I970). Its data
- * names the addresses of the live cluster and of linked sites, but it connects only to `peers`. It deletes no expired
- * items of tables.
+ * has the addresses of the live cluster and of linked sites, which it must not contact, so it connects only to `peers`.
+ * It deletes no expired items of DynamoDB tables.
  */
 export interface Scratch {
   /** The time at which the node's wall clock stands still, so that no value expires while the backup is read. */
   readonly atMs: number;
-  /** The peer addresses of the scratch cluster. Each member adds its own. */
+  /**
+   * The only addresses to which this node may connect: those of the other members that were restored from the same
+   * backup to be read. They share this set, and each adds its own address when it starts.
+   */
   readonly peers: Set<string>;
 }
 

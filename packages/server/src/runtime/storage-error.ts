@@ -1,8 +1,8 @@
 /** The error for a failed disk. */
 
 /**
- * The disk failed, and the node has ended. Writes that it had not acknowledged may be lost; a restart reads what is on
- * disk. The command line exits with 5.
+ * The node's storage has failed, or its data directory is gone, so the node cannot start or continue. Writes that it
+ * had not acknowledged may be lost; a restart reads what is on disk. The command line ends with exit code 5.
  */
 export class StorageError extends Error {
   override readonly name = "StorageError";

@@ -6,15 +6,15 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 /**
- * The flags for every node. V8 reads each of them when it needs it, so they take effect although they are set after its
- * start.
+ * The V8 flags for a process that runs only a node, whatever its memory budget. V8 reads each of them when it needs it,
+ * so they take effect although they are set after its start.
  */
 const FLAGS = [
   // A request passes through many small functions. V8 inlines those up to this size without counting them against its
   // inlining budget.
   "--max-inlined-bytecode-size-small=90",
-  // Few young objects survive a collection. On a busy machine, waiting for helper threads takes longer than copying
-  // them on one.
+  // Collect the young generation on one thread. Few of its objects survive a collection, and on a busy machine, waiting
+  // for helper threads takes longer than copying those.
   "--no-parallel-scavenge",
   // The objects that a request holds while it waits for other members look long-lived to V8. With pretenuring, it would
   // allocate all such objects in the old generation.
@@ -24,8 +24,8 @@ const FLAGS = [
 ];
 
 /**
- * From this memory budget on, the `ROOMY` flags apply. They save CPU time but cost memory, for which a smaller budget
- * has no room.
+ * From this memory budget of the node (`--memory`) on, V8 gets the `ROOMY` flags, which let its heap grow further. They
+ * save CPU time but cost memory, for which a smaller budget has no room.
  */
 const ROOMY_FROM_BYTES = 256 * 1024 * 1024;
 const ROOMY = [
@@ -68,8 +68,9 @@ export function collectGarbage(isThorough: boolean): void {
 }
 
 /**
- * Runs a thorough collection, also in an embedded node. That node must not refuse new keys because of its program's
- * garbage. The flag is set only while the function is fetched, so the program's own contexts do not get it.
+ * Runs a full garbage collection that returns empty pages to the system, even in a node that is embedded in a program
+ * without `--expose-gc`. Such a node must not refuse new keys because its program's garbage makes the memory seem full.
+ * The flag is set only while `gc` is fetched, so the program's own V8 contexts do not get that function.
  */
 export function forceCollection(): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;

@@ -7,8 +7,8 @@ import { Signal } from "./promises.js";
 
 const LOOK_MS = { starting: 10, running: 1_000 };
 /**
- * When the build's progress is logged first, and then at which interval. A build that ends sooner, like that of a new
- * table, logs nothing.
+ * While the node builds its sorted index, the progress is logged after `first` milliseconds, and then every `further`.
+ * A build that ends sooner, like that for a new table, logs no progress.
  */
 const TELL_MS = { first: 500, further: 5_000 };
 const NO_ROOM =
@@ -41,8 +41,8 @@ export function watchBuild(
       }
       build.isOutOfRoom = progress.isOutOfRoom;
     }
-    // A full disk also ends the wait, because a program that has called `open` needs its node in order to delete keys
-    // and make room.
+    // A start waits for the sorted index to be built, but not if the disk is too full for that: a program that has
+    // called `open` needs its node in order to delete keys and make room.
     isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
     if (!isStarting) built.send();
     cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);

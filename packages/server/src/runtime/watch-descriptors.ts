@@ -11,7 +11,10 @@ const EXHAUSTED: ReadonlySet<string | undefined> = new Set(["EMFILE", "ENFILE"])
 const EVENT =
   "no file descriptors left: new connections wait or are refused; raise the limit (ulimit -n), or close connections";
 
-/** Tries to open a file every two seconds. The returned function stops that. */
+/**
+ * Tries to open a file every two seconds, and reports a fault if the process has run out of file descriptors. The
+ * returned function stops the checks.
+ */
 export function watchDescriptors(faults: Faults): () => void {
   let isExhausted = false;
   const timer = setInterval(() => {

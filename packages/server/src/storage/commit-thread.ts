@@ -7,23 +7,27 @@ import { Worker } from "node:worker_threads";
 import { NO_SUCH_PATH, type Pinned } from "./data-folder/pinned.js";
 
 /**
- * The thread is started only after this many commits, so that tools and short-lived stores, which write less, start
- * none.
+ * The thread that appends to the log and fsyncs it is started only after this many commits, which use Node's thread
+ * pool. So tools and short-lived stores, which commit less often, start no thread.
  */
 const START_AFTER_COMMITS = 32;
 /**
- * Larger commits use the thread pool, and are not copied to the thread. Writing them takes much longer than the delay
- * that the thread would save.
+ * The largest commit (an append with its fsync) that the dedicated commit thread takes, and the size of the buffer that
+ * it shares with the main thread. Larger commits use Node's thread pool: writing them takes much longer than the delay
+ * that the commit thread would save.
  */
 export const COMMIT_BYTES_MAX = 1024 * 1024;
 
 /**
- * The numbers that describe a commit, with their index in the shared array `fields`. The thread's function `commit`
- * takes them in the same order.
+ * The main thread passes the arguments of a commit to the commit thread in a shared array of numbers, `fields`. These
+ * are their indexes there. The thread's function `commit` takes them in the same order.
  */
 const field = { descriptor: 0, position: 1, length: 2, checksLink: 3 } as const;
 
-/** The thread's first message. Each further one is `null` after a commit, or its {@link CommitFailure}. */
+/**
+ * The commit thread's first message, which says that it can take commits. After that, it sends one message for each
+ * commit: `null` on success, or a {@link CommitFailure}.
+ */
 const READY = "ready";
 
 /**
@@ -34,7 +38,10 @@ export interface CommitFailure {
   readonly code?: string | undefined;
 }
 
-/** The thread's source code. It is a string and not a module, because a node may be bundled into one file. */
+/**
+ * The source code of the commit thread, which waits for a commit, appends its bytes to the file, and fsyncs it. It is a
+ * string and not a module, because a node may be bundled into one file.
+ */
 const PROGRAM = `
   const { fdatasyncSync, fstatSync, statSync, writeSync } = require("node:fs");
   const { parentPort, workerData: { begun, fields, bytes, folder } } = require("node:worker_threads");
@@ -71,8 +78,9 @@ const PROGRAM = `
 `;
 
 /**
- * The memory that both threads share. `begun` counts the requested commits, and the commit thread sleeps until it
- * changes. `fields` and `bytes` describe the current commit.
+ * The memory that the main thread shares with the thread that appends and fsyncs for it. `begun` counts the requested
+ * commits, and the commit thread sleeps until it changes. `fields` has the arguments of the current commit, such as the
+ * file's descriptor, and `bytes` the data to append.
  */
 interface Shared {
   readonly begun: Int32Array;
@@ -82,7 +90,10 @@ interface Shared {
 
 export class CommitThread {
   #worker: Worker | undefined;
-  /** Set once the thread is ready for commits, and until it ends. */
+  /**
+   * The memory through which commits are passed to the commit thread. It is undefined until that thread is ready, and
+   * after it has ended. Commits then use Node's thread pool.
+   */
   #shared: Shared | undefined;
   #done: ((failure: CommitFailure | null) => void) | undefined;
   #refused = 0;
@@ -94,9 +105,9 @@ export class CommitThread {
   constructor(readonly folder?: Pinned) {}
 
   /**
-   * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does
-   * not run, or if there are too many bytes. The file must stay open until `done`. With `checksLink`, the commit fails
-   * if the file was deleted.
+   * Has the commit thread write `bytes` at `position` and fsync the file. Returns false, and writes nothing, if the
+   * thread is busy or does not run, or if there are too many bytes; the caller must then do that itself. The file must
+   * stay open until `done`. With `checksLink`, the commit fails if the file was deleted.
    */
   tryCommit(
     descriptor: number,
@@ -121,7 +132,7 @@ export class CommitThread {
     return true;
   }
 
-  /** Resolves when the thread has ended. It is not started again. */
+  /** Ends the commit thread for good, and resolves when it has ended. */
   async stop(): Promise<void> {
     const worker = this.#worker;
     this.#worker = undefined;
@@ -130,10 +141,10 @@ export class CommitThread {
     await worker?.terminate();
   }
 
-  /** Starts the thread. If it cannot start, or ends later, the thread pool does all further commits. */
+  /** Starts the commit thread. If it cannot start, or ends later, Node's thread pool does all further commits. */
   #start(): void {
-    // Deno and Bun get no thread. In some versions, a thread of Deno cannot use another's file descriptors, and Bun
-    // cannot end a thread that is waiting.
+    // Under Deno and Bun, no commit thread is started. In some versions, a thread of Deno cannot use another's file
+    // descriptors, and Bun cannot end a thread that is waiting.
     if ("deno" in process.versions || "bun" in process.versions) return;
     try {
       const shared: Shared = {

@@ -5,7 +5,7 @@
 import { statfs } from "node:fs/promises";
 import { constants } from "node:os";
 
-/** LMDB's error code for "no page left". */
+/** LMDB's error code for a database that has reached its maximum size. */
 const MDB_MAP_FULL = -30792;
 
 /**

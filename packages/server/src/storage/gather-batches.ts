@@ -13,22 +13,26 @@ import type { LogOptions } from "@kvorum/store";
 import { watchUtilization } from "../base/utilization.js";
 
 const GATHER_MS = 3;
-/** The utilization of the event loop, from 0 to 1, above which the process counts as busy. */
+/**
+ * The utilization of the event loop, from 0 to 1, above which the log may delay a flush to collect more writes for it.
+ * Below that, the process has CPU time to spare, and flushes without waiting.
+ */
 const BUSY_FROM = 0.25;
 /**
- * The log waits only if the previous group had this many batches. For a smaller group the wait does not pay, and a
- * larger one already shares its flush among enough writes.
+ * The log delays a flush to collect further write batches only if the number of batches in the previous flush was in
+ * this range. With fewer, the wait does not pay, and with more, one flush is already shared by enough writes.
  */
 const BATCHES = { min: 17, max: 127 };
 /**
- * The wait ends at this many batches, even if the previous group was larger. The remaining writes then keep the CPU
- * busy during the flush.
+ * A busy log delays a flush briefly, until it has collected as many write batches as the previous flush had, but never
+ * for more than this many. Writes that arrive later keep the CPU busy during the flush.
  */
 const BATCHES_ENOUGH = 48;
 
 /**
- * Returns the log's hooks for group commit. They flush at the end of this turn of the event loop, but a busy process
- * first waits up to `GATHER_MS` for enough batches.
+ * Returns the log's hooks for group commit. Normally they flush at the end of this turn of the event loop. If the
+ * process is busy and the previous flush had a medium number of write batches (`BATCHES`), they first wait up to
+ * `GATHER_MS` for as many again, or for `BATCHES_ENOUGH` if that is less.
  */
 export function gatherBatches(utilization = watchUtilization()): Required<Pick<LogOptions, "defer" | "onBatch">> {
   let gathered = 0;

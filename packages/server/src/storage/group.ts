@@ -10,8 +10,8 @@ export interface KeyedWrite {
 }
 
 /**
- * The writes of all batches since the last transaction began. Only the last write to each key is committed, so a key
- * that changes often is written once in each transaction.
+ * Collects the writes of several storage batches, which LMDB then commits in one transaction. Only the last write to
+ * each key is committed, so a key that changes often is written once in each transaction.
  */
 export class Group {
   readonly #writes = new Map<string, KeyedWrite>();
@@ -22,8 +22,8 @@ export class Group {
   }
 
   /**
-   * Estimates how many bytes of new pages the transaction needs: for each write the value, its leaf page and a share of
-   * the branch pages above it.
+   * Estimates how much disk space LMDB needs to commit these writes: for each one its key and value, a leaf page, and
+   * one more page for the branches above it. After a failed commit, this tells whether the disk was full.
    */
   get pageBytes(): number {
     let bytes = 0;
@@ -59,7 +59,10 @@ export class Group {
   }
 }
 
-/** The last write of each key with `from <= key < end`, sorted by key. `groups` are in the order of time. */
+/**
+ * The last write of each key with `from <= key < end`, sorted by key. `groups` are sets of uncommitted writes, the
+ * oldest first.
+ */
 export function writesBetween(groups: readonly (Group | undefined)[], from: Buffer, end: Buffer): KeyedWrite[] {
   const latest = new Map<string, KeyedWrite>();
   for (const group of groups) {

@@ -6,7 +6,8 @@ import { createHash } from "node:crypto";
 import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";
 
 /**
- * The first byte of a key says whether it belongs to a record, to the node's metadata (a fact), or to the sorted index.
+ * The first byte of an LMDB key says whether it belongs to a record, to the node's metadata (a fact), or to the sorted
+ * index.
  */
 export const RECORD_SPACE = 1;
 export const META_SPACE = 2;
@@ -16,15 +17,15 @@ export const ORDER_SPACE = 3;
 const KEY_BYTES_MAX = 1978;
 const RECORD_PREFIX_BYTES = 11;
 /**
- * A record's key of this length or more does not fit into a key of LMDB. It is truncated there, and stored in full in
- * front of the value.
+ * From this length on, a record's key is not stored whole in its LMDB key, whose length is limited. The LMDB key then
+ * has the key's start and its SHA-256, and the full key is stored in front of the value.
  */
 const LONG_KEY_BYTES = KEY_BYTES_MAX - RECORD_PREFIX_BYTES;
 const SHA256_BYTES = 32;
 
 /**
- * `[1][partition u16][hash u64][key]`, big-endian, so that the order of the bytes is that of partition, hash and key.
- * The end of a long key is replaced by the key's SHA-256.
+ * Encodes a record's LMDB key: `[1][partition u16][hash u64][key]`, big-endian, so that the order of the bytes is that
+ * of partition, hash and key. A key that is too long for LMDB is cut, and ends with the SHA-256 of the whole key.
  */
 export function recordKey(record: RecordKey): Buffer {
   const { key } = record;
@@ -51,14 +52,16 @@ export function hashIn(key: Buffer): bigint {
 }
 
 /**
- * The size of the header before a record's value. It holds the *marks* that index scans return: digest u64, mark u8 and
- * tag u16.
+ * The size of the header before a record's value in LMDB. It holds the record's *marks*, which a scan can return
+ * without decoding the value: a hash of its content (`digest`, u64), and two small numbers that the node stores with it
+ * (`mark`, u8, and `tag`, u16).
  */
 const MARKS_BYTES = 11;
 
 /**
- * Encodes a record as a value of LMDB: the header with its marks, then for a long key its length (u16) and its bytes,
- * and then the record's value. Undefined if the write removes the record.
+ * Encodes a record as a value of LMDB: a header with the digest, mark and tag that index scans return; then, if the key
+ * is too long for an LMDB key, its length (u16) and its bytes; and then the record's value. Undefined if the write
+ * removes the record.
  */
 export function recordValue(write: RecordWrite): Buffer | undefined {
   if (write.value === undefined) return undefined;
@@ -75,8 +78,9 @@ export function recordValue(write: RecordWrite): Buffer | undefined {
 }
 
 /**
- * The reverse of {@link recordKey} and {@link recordValue}; the result shares its memory with them. Returns undefined
- * if `stored` is too short, which means that it is damaged.
+ * Decodes a record from its LMDB key `bytes` and its LMDB value `stored`, without copying them. It is the reverse of
+ * {@link recordKey} and {@link recordValue}. Returns undefined if `stored` is too short, which means that it is
+ * damaged.
  */
 export function parseRecord(bytes: Buffer, stored: Uint8Array): StoredRecord | undefined {
   const isLong = bytes.length === KEY_BYTES_MAX;
@@ -105,7 +109,7 @@ export function parseMetaKey(bytes: Buffer): string {
   return bytes.toString("utf8", 1);
 }
 
-/** The end of the range of all keys that begin with `prefix`. */
+/** The exclusive end of the range of all keys that begin with `prefix`. */
 export function after(prefix: Buffer): Buffer {
   const bytes = Buffer.from(prefix);
   let last = bytes.length - 1;

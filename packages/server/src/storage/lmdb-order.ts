@@ -9,8 +9,8 @@ import type { KeyedWrite } from "./group.js";
 import { after, ORDER_SPACE } from "./lmdb-keys.js";
 
 /**
- * How many bytes of an entry fit into its key: its *head*. For a longer entry, the key has the head and a hash of the
- * whole entry, and the value has the remaining bytes.
+ * How many bytes of an entry of the sorted index are stored in its LMDB key, whose length is limited: its *head*. For a
+ * longer entry, the key has the head and a hash of the whole entry, and the value has the remaining bytes.
  */
 const HEAD_BYTES = 1900;
 const CHECK_BYTES = 4;
@@ -26,14 +26,17 @@ export function entryValue(entry: Uint8Array): Buffer {
   return value;
 }
 
-/** The range of LMDB keys that contains all entries of the span. */
+/**
+ * The range of LMDB keys that contains all entries of the sorted index between `from` and `to`. It may contain others
+ * too, because a long entry's key has only its start.
+ */
 export function keysOf({ from, to }: Span): [from: Buffer, end: Buffer] {
   return [headOf(from), to.length > HEAD_BYTES ? after(headOf(to)) : headOf(to)];
 }
 
 /**
- * The first `limit` entries of the span, from LMDB (`stored`) and from the writes in the span's key range that are not
- * committed yet (`uncommitted`). Undefined if an entry is damaged.
+ * The first `limit` entries of the sorted index in the range `span`, from LMDB (`stored`) and from the writes in the
+ * span's key range that are not committed yet (`uncommitted`). Undefined if an entry is damaged.
  */
 export function firstEntries(
   span: Span,
@@ -53,8 +56,9 @@ export function firstEntries(
   const range = span.reverse ? { start: end, end: from, reverse: true, inclusiveEnd: true } : { start: from, end };
   for (const found of stored(range)) {
     if (found === "unreadable") return undefined;
-    // Long entries with the same head are stored in the order of their hashes, and not in their own. So the scan goes
-    // on beyond `limit` until the head changes, and the entries are sorted afterwards.
+    // The LMDB key of a long entry is its start (its head) and a hash, so entries with the same head are stored in the
+    // order of their hashes. The scan therefore goes on beyond `limit` until the head changes, and the entries are
+    // sorted afterwards.
     const last = entries.length < limit ? undefined : entries.at(-1);
     if (last !== undefined && !headOf(last).equals(found.key.subarray(0, 1 + HEAD_BYTES))) break;
     if (!replaced.has(found.key.toString("latin1")) && !take(found)) return undefined;

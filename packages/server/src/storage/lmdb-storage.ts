@@ -80,8 +80,9 @@ export async function openLmdb(options: LmdbOptions): Promise<Storage> {
 }
 
 /**
- * While LMDB flushes one transaction, new batches are collected for the next. All of them are also kept in memory,
- * where reads and scans look first. Reads and scans are synchronous: their callbacks run before the call returns.
+ * The storage port on LMDB. While LMDB flushes one transaction, new batches are collected for the next. The writes of
+ * both are kept in memory until they are committed, and there reads and scans look first. Reads and scans are
+ * synchronous: their callbacks run before the call returns.
  */
 class LmdbStorage implements Storage {
   readonly #db: RootDatabase<Uint8Array, Buffer>;
@@ -91,8 +92,8 @@ class LmdbStorage implements Storage {
   #flushing: Group | undefined;
   #scheduled = false;
   /**
-   * Set after a failed flush: the writes of which it is unknown whether they are on disk. The store then accepts no
-   * further writes.
+   * Set after a commit has failed for another reason than a full disk: its writes, which may or may not be on disk, and
+   * those that were waiting behind it. Their keys then read as damaged, and the store accepts no further writes.
    */
   #doubtful: readonly Group[] | undefined;
   #closing: (() => void) | undefined;
@@ -129,7 +130,10 @@ class LmdbStorage implements Storage {
     });
   }
 
-  /** Visits only the header of each record (digest, mark and tag), but LMDB may read the pages of its value too. */
+  /**
+   * Gives `visit` only each record's hash and header (its digest, mark and tag), and not its value. LMDB may still read
+   * the value's pages from the disk.
+   */
   scanIndex(
     partition: number,
     fromHash: bigint,
@@ -209,7 +213,9 @@ class LmdbStorage implements Storage {
     done({ damaged: unreadable + hashes.length, hashes });
   }
 
-  /** Removes the keys one by one, because LMDB has no faster way to delete a range. */
+  /**
+   * Adds a delete for each key in the range to the next transaction, because LMDB has no faster way to delete a range.
+   */
   #drop(from: Buffer, end: Buffer): void {
     const keys: Buffer[] = [];
     this.#walk(from, end, (key) => keys.push(key) > 0);
@@ -229,8 +235,9 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * Visits all keys in order, from LMDB and from the writes that are not committed yet. Returns the number of keys that
-   * could not be read.
+   * Visits the keys from `from` up to `end` in order, from LMDB and from the writes that are not committed yet, until
+   * `visit` returns false. Returns how much damage it met: one for each key whose commit has an unknown outcome, and
+   * one for an unreadable page, at which the scan of LMDB ends.
    */
   #walk(from: Buffer, end: Buffer, visit: (key: Buffer, value: Uint8Array) => boolean): number {
     const overlay = writesBetween(this.#doubtful ?? [this.#flushing, this.#pending], from, end);
@@ -249,7 +256,8 @@ class LmdbStorage implements Storage {
       for (; next < overlay.length && order(overlay, next, stored.key) < 0; next++) {
         if (!visitWrite(overlay[next] as KeyedWrite)) return damaged;
       }
-      // An uncommitted write replaces the stored value. The write itself is visited in the next round of this loop.
+      // An uncommitted write replaces the stored value. The write itself is visited in the next iteration, or after the
+      // loop.
       const replaced = next < overlay.length && order(overlay, next, stored.key) === 0;
       if (!replaced && !visit(stored.key, stored.value)) return damaged;
     }
@@ -305,7 +313,8 @@ class LmdbStorage implements Storage {
 
   /**
    * The commit of `group` failed. Batches that were applied since then may have been computed from its writes, so they
-   * fail too. The state is corrected before the callbacks run, because these may read or write again.
+   * fail too. Both sets of writes are removed from the store's uncommitted writes before their callbacks run, because
+   * these may read or write again.
    */
   async #failed(group: Group, error: unknown): Promise<void> {
     const cause = await causeOf(error);

@@ -27,7 +27,9 @@ function errorOf(error: Failure): DiskError | undefined {
 const LOCK_FILE = "LOCK";
 
 export class NodeDisk implements Disk {
-  /** The thread for commits. It is stopped when the folder is unlocked. */
+  /**
+   * The thread that appends to the log's files and fsyncs them in one step. It is stopped when the folder is unlocked.
+   */
   readonly #thread: CommitThread;
   readonly #reads = new ReadQueue();
   readonly #owner: Owner | undefined;
@@ -113,8 +115,8 @@ export class NodeDisk implements Disk {
   }
 
   lock(done: (unlock: Unlock | undefined) => void): void {
-    // The lock of the log itself. A node's data folder has a lock already, but tools and tests open a log without a
-    // data folder.
+    // This locks the log's own folder. A node's data folder has a lock already, but tools and tests open a log without
+    // a data folder.
     lockFile(this.#path(LOCK_FILE), true).then(
       (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock, unlock).finally(unlocked))),
       () => done(undefined),
@@ -135,8 +137,8 @@ export class NodeDisk implements Disk {
 }
 
 /**
- * The interval at which a file that is being written is checked for having been deleted. Not every flush checks,
- * because a check costs a third as much as the flush.
+ * A flush also checks whether its file was deleted, since an fsync would succeed anyway. It does so only if the last
+ * check is at least this old, because a check costs a third as much as the flush.
  */
 const CHECK_MS = 100;
 

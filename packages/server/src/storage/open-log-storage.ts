@@ -10,12 +10,15 @@ import { syncFolder } from "./data-folder/sync-folder.js";
 import { gatherBatches } from "./gather-batches.js";
 import { NodeDisk } from "./node-disk.js";
 
-/** On small disks, segments are smaller than usual, so that at least this many fit and compaction has enough space. */
+/**
+ * On a small disk, the log's segment files are made smaller than usual, down to `SEGMENT_BYTES_MIN`, so that this many
+ * fit. Compaction then has enough space to copy one.
+ */
 const SEGMENTS_ON_A_DISK = 32;
 const SEGMENT_BYTES_MIN = 256 * 1024;
 /**
- * The least disk space that the store holds back for a full disk. A part of it must hold the small files that a
- * compaction writes, each of which takes a whole block.
+ * The least disk space that the store keeps in reserve, so that it can still delete and compact when the disk is
+ * otherwise full. A part of it must hold the small files that a compaction writes, each of which takes a whole block.
  */
 const RESERVE_BYTES_MIN = 512 * 1024;
 
@@ -23,17 +26,26 @@ export interface LogStorageOptions {
   /** The folder for the log's files. It is created if it does not exist. */
   readonly path: string;
   readonly primitives: Primitives;
-  /** Whether the log opens even on a full disk (see {@link LogOptions.opensWhenFull}). */
+  /**
+   * Whether the log opens even if the disk has no space for the writes of its recovery. It then serves reads, and
+   * accepts writes as soon as there is space.
+   */
   readonly opensWhenFull?: boolean;
   /** Sizes that replace the defaults: those that follow from the node's memory budget, and smaller ones in tests. */
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
   >;
-  /** Called when the log has truncated one of its files (see {@link NodeDisk}). */
+  /**
+   * Called when the log has truncated one of its files, before it appends to it again. Backups need to know, because
+   * bytes that they have compared may then change.
+   */
   readonly onTruncated?: () => void;
 }
 
-/** Rejects with an error that says what an operator can do. */
+/**
+ * Opens the log in the folder `path`, which it creates if need be. If the log is locked, or its disk is full or has
+ * failed, it rejects with an error that says what an operator can do.
+ */
 export async function openLogStorage(given: LogStorageOptions): Promise<LogStorage> {
   const { path, primitives, sizes, onTruncated, opensWhenFull = false } = given;
   await makePrivateFolder(path);
@@ -51,7 +63,8 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
     spaceTarget: limits.storeSpaceTarget,
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
-    // Recovery may use the cache's share of memory for the index files that it reads, as the cache is still empty.
+    // While the log opens, the index files that it reads may take as much memory as is planned for its cache, which is
+    // still empty then.
     listsBytesMax: sizes?.cacheBytes ?? ampleMemory.storeCacheBytes,
     ...gatherBatches(),
     ...sizes,
@@ -62,8 +75,9 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
 }
 
 /**
- * Limits how fast compaction uses the disk, by a pause after each step of `bytes`. The less free space the log has
- * (`haste` from 0 to 1), the shorter the pauses. Even without a pause, the event loop runs other work in between.
+ * Limits how fast compaction uses the disk, by a pause after each step of `bytes`. `haste` rises from 0 to 1 as the
+ * log's space gets short, and shortens the pauses in proportion. Even without a pause, the event loop runs other work
+ * in between.
  */
 const pace: Pace = (bytes, haste, go) => {
   const restMs = (bytes / limits.mergeBytesPerSecond) * 1_000 * (1 - haste);

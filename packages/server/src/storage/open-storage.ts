@@ -14,7 +14,10 @@ export interface OpenedStorage {
   readonly stats?: (() => LogStats) | undefined;
   readonly snapshot?: (() => LogSnapshot) | undefined;
   readonly releaseCache?: (() => void) | undefined;
-  /** How many times the log has truncated one of its files. */
+  /**
+   * How many times the log has truncated one of its files. A backup checks it, because bytes that were written to a
+   * segment can change only after a truncation.
+   */
   readonly truncations?: (() => number) | undefined;
 }
 

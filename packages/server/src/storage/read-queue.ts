@@ -4,8 +4,8 @@
  */
 
 /**
- * The limit for all running reads together. It is far more than the few threads of the pool work on, so that they never
- * wait for their next read.
+ * The most bytes that the disk reads which were handed to Node's thread pool may request together. Further reads wait,
+ * without a buffer. It is far more than the pool's few threads work on at a time, so they are not left idle.
  */
 export const READING_BYTES_MAX = 16 * 1024 * 1024;
 

@@ -5,9 +5,10 @@ import { Refusal } from "./refusal.js";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Calls `done` once with the whole body. A large body first waits until the node has memory to process it. If the body
- * is larger than `bytesMax`, the response is `too-large`: immediately if the headers announce the length, otherwise
- * when the limit is exceeded. If the client disconnects, `done` is not called.
+ * Calls `done` once with the whole body. A large body first waits until the node has memory to process it, and the
+ * request is refused as `overloaded` if there is none. If the body is larger than `bytesMax`, the response is
+ * `too-large`: immediately if the headers announce the length, otherwise when the limit is exceeded. After a refusal,
+ * or if the client disconnects, `done` is not called.
  */
 export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;
@@ -43,7 +44,8 @@ function collect(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Arr
   const onData = (chunk: Buffer): void => {
     exchange.run(() => take(chunk));
     if (exchange.open) return;
-    // The request was rejected, so the rest of the body is ignored and the chunks are released.
+    // The request has its response already, for example because its body is too large. So the rest of the body is
+    // ignored and the chunks are released.
     stop();
     chunks.length = 0;
   };

@@ -8,9 +8,9 @@ import type { LingerLimits } from "./linger.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 
 /**
- * Handles the server's `clientError` event. No part of the request was executed. The socket stays open for a while and
- * discards what the client still sends: closing a connection with unread bytes resets it, and the client may then miss
- * the response.
+ * Handles the server's `clientError` event: responds to a request that is not valid HTTP, or did not arrive in time, by
+ * writing directly to its socket. The socket stays open for a while and discards what the client still sends: closing a
+ * connection with unread bytes resets it, and the client may then miss the response.
  */
 export function answerBrokenRequest(
   error: NodeJS.ErrnoException,

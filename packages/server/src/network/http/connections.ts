@@ -4,8 +4,8 @@
  * A client may send several requests on one connection without waiting for the responses (pipelining). The server of
  * Node.js passes them on as soon as it has read them, and only keeps the responses in order. So a GET could run before
  * a PUT that was sent earlier, and a client that never reads would fill the memory with responses. Therefore a request
- * begins only when the client has received the previous response, as RFC 9112 (§9.3.2) requires for requests that
- * change something.
+ * begins only when the operating system has accepted the previous response for sending, which keeps them in sequence,
+ * as RFC 9112 (§9.3.2) requires for requests that change something.
  */
 import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -20,9 +20,9 @@ export const CONNECTION_BYTES = 16 * 1024;
 export const WAITING_REQUEST_BYTES = 4 * 1024;
 
 /**
- * The fraction of the connections' memory that request bodies may not use, so that it stays free for new connections. A
- * connection is not closed while the node works on its request, so such requests could otherwise fill the memory, and
- * the connection of a health check would be rejected.
+ * The fraction of the memory limit for HTTP connections that request bodies may not use, so that it stays free for new
+ * connections. A connection is not closed while the node works on its request, so the bodies of running requests could
+ * otherwise fill that memory, and the connection of a health check would be rejected.
  */
 const SPARE_SHARE = 1 / 32;
 
@@ -64,13 +64,14 @@ export class Connections {
   requests = 0;
   #isStopping = false;
   /**
-   * The number of calls of {@link leave} that are in effect. While there is one, requests are still served, but each
-   * response closes its connection, so that the client opens its next connection to another node.
+   * The number of calls of {@link leave}, each of which announces that the node will stop soon, that have not been
+   * taken back. While there is one, requests are still served, but each response closes its connection, so that the
+   * client opens its next connection to another node.
    */
   #reasonsToLeave = 0;
   /**
-   * When the last request of a client arrived, on the monotonic clock. Health checks and requests for metrics do not
-   * count.
+   * When the last request of a client began, on the monotonic clock. A node that is about to stop waits until this is a
+   * while ago. Health checks and requests for metrics do not count.
    */
   askedAtMs = 0;
 
@@ -86,7 +87,10 @@ export class Connections {
     return this.#isStopping;
   }
 
-  /** True when the node will stop soon. */
+  /**
+   * True while the node has announced that it will stop soon. It still serves requests, but closes each connection
+   * after its response.
+   */
   get isLeaving(): boolean {
     return this.#reasonsToLeave > 0;
   }
@@ -115,6 +119,7 @@ export class Connections {
 
   /**
    * How many connections of this kind fit into the limits on connections and on their memory, if there are no others.
+   * Streams and WebSockets, which are long-lived, may use only a share of those limits.
    */
   roomFor(kind: "request" | "stream" | "websocket"): number {
     const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
@@ -123,8 +128,9 @@ export class Connections {
   }
 
   /**
-   * Registers a connection as long-lived, until it closes or {@link endLasting} is called. Returns false if it is
-   * closed, or if long-lived connections have used up their share of the limits.
+   * Registers a connection as long-lived, like a WebSocket, which is not closed to make room for others. That lasts
+   * until it closes or {@link endLasting} is called. Returns false if it is closed, or if long-lived connections have
+   * used up their share of the limits.
    */
   beginLasting(connection: Connection): boolean {
     this.endLasting(connection);
@@ -189,16 +195,18 @@ export class Connections {
   }
 
   /**
-   * Closes all connections except those that outlive the server. When the server of Node.js closes, it waits for
-   * upgraded connections (WebSockets), but does not close them itself.
+   * Closes all connections except the WebSockets marked `outlivesServer`, which are closed after the node has stopped.
+   * This is needed because a closing server of Node.js waits for upgraded connections (WebSockets), but does not close
+   * them itself.
    */
   closeAll(): void {
     for (const { socket, outlivesServer } of this.#open.values()) if (!outlivesServer) socket.destroy();
   }
 
   /**
-   * Accepts a connection. If there is no memory left for it, an idle connection or that of a slow client is closed. So
-   * health checks and ordinary clients are served even if thousands of connections send nothing.
+   * Accepts a connection. If the limit on connections or on their memory is reached, an idle connection or that of a
+   * slow client is closed to make room, and the new one only if there is no such connection. So health checks and
+   * ordinary clients are served even if thousands of connections send nothing.
    */
   #accept(socket: Socket): void {
     const nowMs = this.#clock.monotonicMs();
@@ -231,7 +239,7 @@ export class Connections {
 }
 
 export class Connection {
-  /** Pipelined requests: those that the client has sent before it received the previous response. */
+  /** Pipelined requests, in order: those that arrived before the previous response was sent, and have not begun yet. */
   readonly #waiting: Begin[] = [];
   #isBusy = false;
   /** Whether a large response is being written in pieces, and some of them are still to be passed to Node.js. */
@@ -242,8 +250,8 @@ export class Connection {
    */
   isUpgraded = false;
   /**
-   * Whether {@link Connections.closeAll} leaves this upgraded connection open, because its WebSocket's protocol closes
-   * it once the node has stopped.
+   * Whether this WebSocket stays open when the HTTP server closes its connections at a shutdown. It is set for clients
+   * that speak the peer protocol, whose connections are closed only after the node has stopped.
    */
   outlivesServer = false;
   readonly hangup = new Hangup();
@@ -260,7 +268,8 @@ export class Connection {
 
   /**
    * Calls `begin` now, or when the earlier requests of this connection have their responses. Closes the connection if
-   * the client has pipelined too many. Each request that has begun must call {@link answered} once.
+   * the client has pipelined too many requests, or if there is no memory for another. Each request that has begun must
+   * call {@link answered} once.
    */
   take(begin: Begin): void {
     if (!this.#isBusy) return this.#begin(begin);
@@ -310,15 +319,17 @@ export class Connection {
   }
 
   /**
-   * Call this when the response has been passed to Node.js. Once the client has received it, `heldBytes` (the memory of
-   * the request and its response) are released, and the next request begins.
+   * Call this when the response has been passed to Node.js. Once the operating system has accepted all its bytes for
+   * sending, `heldBytes` (the memory of the request and its response) are released, and the connection's next request
+   * begins. For a connection that has become a WebSocket, neither happens.
    */
   answered(response: ServerResponse, heldBytes: number): void {
     this.running = undefined;
     if (this.isUpgraded) return;
     const unreadBytes = response.writableLength;
     if (unreadBytes === 0 && !this.#isWriting && this.#waiting.length === 0) return this.#end(heldBytes);
-    // From now on the node waits for the client to read the response, whose memory is already counted.
+    // The operating system may not have accepted the whole response yet. Until it has, the connection counts as waiting
+    // for the client to read, and keeps the response's memory.
     this.#awaitReader();
     response.once("finish", () => this.#end(heldBytes));
   }
@@ -330,8 +341,9 @@ export class Connection {
   }
 
   /**
-   * Restarts the measurement of how fast the client reads, and allows it the time to read one piece. Earlier pieces
-   * give it no credit, because the kernel's buffers accept megabytes even for a client that reads nothing.
+   * Restarts the measurement of how fast the client reads, by which slow clients are disconnected first when memory is
+   * short. If a large response is being written in pieces, the client is allowed the time to read one piece. Earlier
+   * pieces give it no credit, because the kernel's buffers accept megabytes even for a client that reads nothing.
    */
   #awaitReader(): void {
     this.account.wait("peer", this.clock.monotonicMs());

@@ -23,7 +23,9 @@ export interface Arrival {
   /** The operation's name in the metrics; undefined if the request is not counted there, like a health check. */
   readonly operation: Operation | undefined;
   /**
-   * Whether the request is for a single key. Such requests begin and get their responses in groups (request-groups.ts).
+   * Whether the request is for a single key. Such requests are started together with others that arrive at about the
+   * same time, so that they share their messages to other members, and their responses are sent together too
+   * (request-groups.ts).
    */
   readonly isGrouped: boolean;
 }
@@ -62,8 +64,10 @@ const FIRST_ID = randomInt(2 ** 40).toString(36);
 let nextId = 1;
 
 /**
- * Creates the exchange for a request, and runs its handler `step`. That waits until the client has received the
- * responses to its earlier requests on this connection, and until the request queue lets the request begin.
+ * Creates the exchange for a request, and runs its handler `step`. The handler waits until the responses to earlier
+ * requests on this connection have been sent. A request for a single key then waits briefly to start together with
+ * others. Finally, it may wait in the request queue, which limits how many requests begin in one turn of the event
+ * loop.
  */
 export function begin<Api extends HttpContext, Exchange extends HttpExchange>(
   Kind: new (api: Api, arrival: Arrival, connection: Connection) => Exchange,
@@ -88,9 +92,15 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   readonly #startedMs: number;
   /** The request's ID in the log: what the client sent as `X-Request-Id`, or a generated one. */
   readonly id: string;
-  /** How long the request waited in the request queue before its handler began. That time counts toward its timeout. */
+  /**
+   * How long the handler's start was delayed, if the request had to wait in the process's queue of requests, and
+   * otherwise 0. That time counts toward its timeout.
+   */
   waitedMs = 0;
-  /** The handler, while the request is in the request queue. */
+  /**
+   * The request's handler, while it waits in the queue that limits how many requests begin in one turn of the event
+   * loop.
+   */
   #queued: (() => void) | undefined;
   #open = true;
   #asked = false;
@@ -147,9 +157,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, the handler of a request that may write, unless the request is stale. It may have waited while this
-   * process was paused, and its client may have given up meanwhile. The write could then take effect long after the
-   * call has ended, so the node may reject it (I1142).
+   * Runs `step`, the handler of a request that may write, unless the node refuses the request as too old. It may have
+   * waited while this process was paused, and its client may have given up meanwhile. The write could then take effect
+   * long after the client's call has ended (I1142).
    */
   unlessLate({ attempts }: Pick<NodeApi, "attempts">, step: () => void): void {
     let isWaiting = false;
@@ -170,8 +180,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs the handler now, or after a wait in the request queue. Health checks and other requests that are not measured
-   * never wait.
+   * Runs the handler now, or after a wait in the queue that limits how many requests begin in one turn of the event
+   * loop. Health checks and other requests that the metrics do not count never wait.
    */
   enter(handler: () => void): void {
     if (this.operation === undefined || requestQueue.pass()) return this.run(handler);
@@ -194,8 +204,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * Takes the request out of the request queue, because the client has half-closed the connection. Either the client
-   * just has nothing more to send, and the request begins now, or it has given up. If the queue is behind, the second
-   * is likely, and the request is rejected.
+   * just has nothing more to send, and the request begins now, or it has given up. If the queue has been busy for a
+   * while (`isBehind`), the second is likely, and the request is rejected.
    */
   waitNoLonger(): void {
     if (requestQueue.remove(this)) this.proceed(requestQueue.isBehind);
@@ -225,9 +235,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Applies the rules for browsers and proxies: rejects requests from web pages that are not allowed (I120), and
-   * responds to CORS preflights. Returns true if the request still needs a response. `route` is the path of the route
-   * that it matched.
+   * Applies the rules for browsers and proxies. It throws `forbidden` for a web page or a host name that is not allowed
+   * (I120), and for a request through a proxy if the node accepts none. It responds to CORS preflights. Returns true if
+   * the request still needs a response. `route` is the path of the route that it matched.
    */
   admitsPage(route: string, cors: CorsRules): boolean {
     const { origins } = this.api;
@@ -282,9 +292,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, which processes a body of `bytes` bytes, once there is memory for that. While it is parsed and sent to
-   * the owners, a body takes several times its size, so only a few large ones are processed at once (I490). A body no
-   * larger than the limit for one value never waits.
+   * Runs `step`, which processes a body of `bytes` bytes, once there is memory for that, or else responds with
+   * `overloaded`. While it is parsed and sent to the owners, a body takes several times its size, so only a few large
+   * ones are processed at once (I490). A body no larger than the limit for one value never waits.
    */
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
@@ -308,8 +318,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Returns the object that counts the values which this request reads as used memory, until the response is sent. A
-   * request calls this at most once.
+   * For a request that reads many values: returns the object that reserves memory for them, and says when each read may
+   * begin. The memory is released when the response is sent. A request calls this at most once.
    */
   reading(plan: ReadPlan): RequestReads {
     this.#reading = new RequestReads(this.api.reads, plan, () => this.#open && !this.request.socket.destroyed);
@@ -419,7 +429,11 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     this.api.log("debug", "request", { ...about, from: socket.remoteAddress });
   }
 
-  /** Whether the client is still sending a body that we will not read, or is waiting for permission to send it. */
+  /**
+   * Whether a response now would precede a body that cannot simply be skipped: the request is incomplete, and its body
+   * is chunked or larger than a value, or the client is waiting for permission to send it. The connection is then
+   * closed after the response.
+   */
   #isStillTalking(): boolean {
     const { complete, headers } = this.request;
     if (complete) return false;

@@ -2,11 +2,15 @@
 import { ampleMemory, limits, type MemoryLimits } from "@kvorum/core";
 
 export type HttpLimits = MemoryLimits & { readonly [Name in keyof typeof limits]: number } & {
-  /** How much of the connections' memory one client address may hold while other addresses need some. */
+  /**
+   * How many bytes of the memory for HTTP connections those from one IP address may hold, while other addresses need
+   * some.
+   */
   readonly httpShareBytesMax: number;
   /**
-   * The hard limit for all connections together, while one of them exceeds `httpBytesMax` for a request that would
-   * otherwise never fit. 0 if `httpBytesMax` is large enough for every request.
+   * With a small memory budget, a large request might never fit into `httpBytesMax`, the limit for all HTTP connections
+   * together. So one connection at a time may exceed that limit, until all together hold this many bytes. It is 0 if
+   * `httpBytesMax` is large enough for every request.
    */
   readonly httpOverdraftBytesMax: number;
 };

@@ -11,8 +11,10 @@ export interface LingerLimits {
 }
 
 /**
- * `headers` must contain the content length. The connection stays open after the last byte, so the client could not
- * otherwise tell that the response is complete.
+ * Sends a response before the request's body has arrived, and then discards that body, up to a limit, before it closes
+ * the connection. Closing at once would reset it, and the client could lose the response. `headers` must contain the
+ * content length: the connection stays open after the last byte, so the client could not otherwise tell that the
+ * response is complete.
  */
 export function answerAndLinger(
   request: IncomingMessage,

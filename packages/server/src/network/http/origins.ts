@@ -10,8 +10,8 @@ import { AllowedOrigins, normalizedOrigin } from "../../config/allowed-origins.j
 
 export interface OriginOptions {
   /**
-   * Host names by which clients may address this node, without ports. IP addresses, names without a dot and those of
-   * containers are always allowed.
+   * Host names by which clients may address this node, without ports. IP addresses, names without a dot, and names in
+   * the local domains of container tools, such as `host.docker.internal`, are always allowed.
    */
   readonly hosts: readonly string[];
   /** Whether the node's TLS certificate lists this host name. Such a name is allowed as if it were in `hosts`. */
@@ -20,7 +20,7 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
   /**
    * Whether requests through a reverse proxy are accepted, which is the case if the node requires tokens or runs with
-   * `--insecure`.
+   * `--insecure`. Otherwise a proxy would expose an unprotected node to other machines.
    */
   readonly allowsProxies?: () => boolean;
 }
@@ -78,8 +78,8 @@ export class Origins {
       if (!this.#isKnown(host)) return unknownHost(host);
       if (this.#judged.size < JUDGED_MAX) this.#judged.add(host);
     }
-    // A link or a redirect from anywhere may open the console. Opening it changes nothing, and the other site can't
-    // read it.
+    // A hyperlink or a redirect on any web site may open the console's page. Opening it changes nothing, and that web
+    // site cannot read it.
     if (route === "/" && headers["sec-fetch-mode"] === "navigate") return undefined;
     if (origin === undefined) return this.#refusalOfSite(headers);
     if (this.#corsOrigins.has(origin)) return undefined;
@@ -142,8 +142,10 @@ export class Origins {
   }
 
   /**
-   * Prevents DNS rebinding: a hostile site can make its own domain name point to this node's address, so that the
-   * browser treats the node as a part of that site. But the browser still sends the site's name as `Host`.
+   * Whether `host` is a name by which clients may address this node: a configured one, one in its certificate, or a
+   * safe one. Checking this prevents DNS rebinding: a hostile site can make its own domain name point to this node's
+   * address, so that the browser treats the node as a part of that site. But the browser still sends the site's name as
+   * `Host`.
    *
    * Three kinds of names are safe. IP addresses are not looked up. Names without a dot, such as those of containers,
    * are only defined in the local network. So are those in {@link LOCAL_DOMAINS}.
@@ -155,8 +157,9 @@ export class Origins {
   }
 
   /**
-   * Checks a request without `Origin`, which browsers omit from simple GETs. These change nothing but cost work, so
-   * those from other sites are rejected too, unless the user followed a link on the same site.
+   * Checks a request without `Origin`, which browsers omit from simple GETs. Such GETs change nothing, but cost work.
+   * So they are rejected if `Sec-Fetch-Site` says that a page of another origin sent them, unless the user followed a
+   * hyperlink within the same web site (the same registrable domain).
    */
   #refusalOfSite(headers: IncomingHttpHeaders): string | undefined {
     const site = headers["sec-fetch-site"];
@@ -176,8 +179,8 @@ function furtherHeaders({ "access-control-request-headers": asked = "" }: Incomi
 }
 
 /**
- * Whether this node served the page itself: name and port are the same. The scheme may differ, if a proxy in front of
- * the node handles TLS.
+ * Whether this node served the web page that sent a request: the page's `origin` has the same name and port as the
+ * request's `Host`. The scheme may differ, if a proxy in front of the node handles TLS.
  */
 function isOwn(origin: string, host: string | undefined): boolean {
   const at = origin.indexOf("://");

@@ -8,12 +8,15 @@ import type { IncomingMessage } from "node:http";
 const HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 
 /**
- * The routes that a proxy may reach even if the node requires no tokens. Health checks reveal no data, and a link
- * always needs its own token.
+ * The routes that a proxy may reach even if the node requires no tokens. Health checks reveal no data, and a link from
+ * another site (`/v1/link`) always needs its own token.
  */
 export const OPEN_TO_PROXIES = /^\/(health\/|v1\/link$)/;
 
-/** Why a node that asks for no tokens refuses the request; undefined if it has not come through a proxy. */
+/**
+ * If the request shows signs of having come through a proxy, returns the message with which a node that requires no
+ * tokens refuses it. Such a node relies on being reachable only from its own machine, which a proxy would undo.
+ */
 export function refusalOfForwarded({ headers, httpVersion }: IncomingMessage): string | undefined {
   // By default nginx adds none of the usual proxy headers. It can be recognized because it uses HTTP/1.0 and also sends
   // `Connection: close`, which is redundant in that version.

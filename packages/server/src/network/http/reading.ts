@@ -15,7 +15,10 @@ export interface ReadPlan {
   readonly source: string;
   /** How many reads the request makes at most. */
   readonly count: number;
-  /** The assumed size of one read's result, while there is no estimate for `source` yet. */
+  /**
+   * The size that is assumed for one read's result when memory is reserved, until an earlier read from the same
+   * `source` gives an estimate.
+   */
   readonly eachBytesMax: number;
   /** The response is full at this size, and no further read begins. */
   readonly answerBytesMax: number;
@@ -32,7 +35,10 @@ export type Turn = "go" | "full" | "no-room";
 const SOURCES_MAX = 1_024;
 
 export class ReadRoom extends Room {
-  /** By source, the mean size in bytes of the values that the last request has read from it. */
+  /**
+   * By source, the mean size in bytes of the values that the last request has read from it. A source is a name such as
+   * a bucket's. The next request reserves its memory by that estimate.
+   */
   readonly sizes = new Map<string, number>();
 
   learn(source: string, bytes: number): void {
@@ -54,7 +60,10 @@ export class RequestReads implements Applicant {
   #keptBytes = 0;
   #answerBytes = 0;
 
-  /** `isAwaited` returns whether the client is still waiting for the response. */
+  /**
+   * `isAwaited` returns whether the client is still waiting for the response. If it is not by the time that the memory
+   * is granted, no read begins.
+   */
   constructor(
     private readonly room: ReadRoom,
     private readonly plan: ReadPlan,
@@ -75,7 +84,8 @@ export class RequestReads implements Applicant {
 
   /**
    * Reports that a read has returned `bytes`. The request keeps `keptBytes` of them in memory, and they add
-   * `answerBytes` to its response. Returns false if there is no memory for them, and the request must then drop them.
+   * `answerBytes` to its response. Returns false if there is no memory for them. The request must then drop them, and
+   * no further read begins.
    */
   got(bytes: number, keptBytes = bytes, answerBytes = keptBytes): boolean {
     this.#arrivedBytes += bytes;

@@ -11,17 +11,22 @@ import { watchUtilization } from "../../base/utilization.js";
 type GroupedWork = () => void;
 
 /**
- * The range of group sizes, in requests, for which the node waits. A smaller group saves too little to be worth a wait,
- * and a larger one saves no more.
+ * A busy node briefly delays HTTP requests for single keys, to start them as a group that shares its messages to other
+ * members. It does so only if it expects a group of at least `SIZE_MIN` requests, and stops waiting at `SIZE_MAX`. A
+ * smaller group saves too little to be worth a wait, and a larger one saves no more.
  */
 const SIZE_MIN = 4;
 const SIZE_MAX = 16;
 const WAIT_MS_MAX = 8;
-/** The utilization of the event loop, from 0 to 1, above which the process counts as busy. */
+/**
+ * The utilization of the event loop, from 0 to 1, above which the node may delay requests to start them as a group.
+ * Below that, it has CPU time to spare, and starts them without a wait.
+ */
 const BUSY_FROM = 0.25;
 /**
- * The expected group size shrinks by this factor with each group, so that the node stops waiting for large groups when
- * the load drops.
+ * A busy node delays requests for single keys until it has as many as it expects, and then starts them as a group. That
+ * expected number shrinks by this factor with each group, so that the node stops waiting for large groups when the load
+ * drops.
  */
 const DECAY = 0.9;
 
@@ -30,16 +35,20 @@ export class RequestGroups {
   readonly #answers: GroupedWork[] = [];
   #expectedSize = 0;
   /**
-   * The number of requests for keys that the node is executing, from which the next group's size is estimated. Requests
-   * whose bodies are still arriving do not count, because their clients will send no further request soon.
+   * The number of requests for keys that the node is executing, from which it estimates how many new requests to
+   * collect before it starts them as a group. Requests whose bodies are still arriving do not count, because their
+   * clients will send no further request soon.
    */
   running = 0;
-  /** Set while the next group waits for further requests. */
+  /** Set while requests are held back until more arrive to start with them. The timer limits that wait. */
   #timer: NodeJS.Timeout | undefined;
 
   constructor(readonly utilization = watchUtilization()) {}
 
-  /** Runs `step` with the next group. */
+  /**
+   * Runs `step`, which starts a request, together with other such steps: at the end of this turn of the event loop, or
+   * on a busy node after a brief wait for more.
+   */
   begin(step: GroupedWork): void {
     const size = this.#waiting.push(step);
     this.#expectedSize = Math.min(SIZE_MAX, Math.max(this.#expectedSize, (size + this.running) / 2));

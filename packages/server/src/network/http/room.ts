@@ -5,13 +5,14 @@
 import type { Clock } from "@kvorum/core";
 
 /**
- * A request that holds no more than this neither waits nor is refused, so that large requests don't hold up small ones.
+ * A request that needs no more than this of the memory budget for large requests gets it at once, even if the budget is
+ * used up, so that large requests don't hold up small ones.
  */
 const SMALL_BYTES = 256 * 1024;
 /**
  * How long a request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it
- * shrinks to what is in use. So slow a request is probably waiting for a member that is down, and must not keep other
- * requests out.
+ * shrinks to what is in use. A request that takes this long is probably waiting for a member that is down, and must not
+ * keep other requests out.
  */
 const RESERVED_MS = 2_000;
 
@@ -20,8 +21,8 @@ export class Room {
   bytes = 0;
   readonly waiting = new Set<Reservation>();
   /**
-   * The reservations above `SMALL_BYTES`, oldest first. The oldest may exceed the limit, so that one large request can
-   * always finish.
+   * The reservations above `SMALL_BYTES`, oldest first. The oldest may exceed this budget's limit, `bytesMax`, so that
+   * one large request can always finish.
    */
   readonly large = new Set<Reservation>();
   #isAdmitting = false;
@@ -30,8 +31,9 @@ export class Room {
     readonly bytesMax: number,
     readonly clock: Clock,
     /**
-     * Whether admitted requests are waiting for this node's CPU. Their reservations then do not lapse, because
-     * admitting more requests would only fill the heap.
+     * Whether admitted requests are waiting for this node's CPU. Reserved memory that a request has not used for a
+     * while is normally given to others, but not while this is true, because admitting more requests would only fill
+     * the heap.
      */
     readonly isWorking = (): boolean => false,
   ) {}
@@ -61,16 +63,21 @@ export interface Applicant {
   decided(isAdmitted: boolean): void;
 }
 
-/** One request's part of a {@link Room}. */
+/**
+ * The memory that one request has reserved, or is waiting for, in a budget that large requests share (a {@link Room}).
+ */
 export class Reservation {
   #bytes = 0;
-  /** The part of the reservation that holds data, and so stays when the rest lapses (see `RESERVED_MS`). */
+  /**
+   * The part of the reserved memory that really holds data. If the request takes longer than `RESERVED_MS`, the
+   * reservation shrinks to this.
+   */
   #keptBytes = 0;
   #hasLapsed = false;
   #isReleased = false;
   /**
-   * Cancels the current timer: first the one that limits the wait for memory, and later the one that lets the
-   * reservation lapse.
+   * Cancels the current timer: first the one that limits the wait for memory, and later the one that takes back the
+   * reserved memory which the request has not used.
    */
   #cancel: (() => void) | undefined;
 
@@ -106,7 +113,10 @@ export class Reservation {
     return true;
   }
 
-  /** Whether the request may hold `bytes` of memory in total. The oldest large request always may. */
+  /**
+   * Whether the request may hold `bytes` of memory in total: that is little, or within its reservation, or fits into
+   * the shared budget. The oldest large request always may, so that at least one can finish.
+   */
   fits(bytes: number): boolean {
     const { room } = this;
     if (bytes <= Math.max(SMALL_BYTES, this.#bytes) || room.bytes - this.#bytes + bytes <= room.bytesMax) return true;

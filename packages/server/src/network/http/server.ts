@@ -30,15 +30,15 @@ export interface HttpServerOptions {
   /** Writes a line to the log for each request. */
   readonly logsRequests?: boolean;
   /**
-   * Whether requests are waiting for the CPU. While they are, large bodies keep the memory reserved for them (see
-   * {@link Room}).
+   * Whether requests are waiting for the CPU. While they are, the memory that is reserved for processing a large body
+   * is not given to other requests after the usual time (see {@link Room}).
    */
   readonly isWorking?: () => boolean;
   /** Adds TLS to a listener; undefined for plain HTTP. */
   readonly secure?: ((server: Server) => void) | undefined;
   /**
    * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
-   * by an IP address or a name without a dot.
+   * by an IP address or a local name, such as one without a dot.
    */
   readonly origins?: OriginOptions;
 }
@@ -90,14 +90,15 @@ export class HttpServer {
   }
 
   /**
-   * The bytes that the server uses of each share of the node's memory budget. Request bodies count under `connections`.
+   * The bytes that the HTTP server uses of two shares of the node's memory budget: `connections` for open connections
+   * with their request bodies and unsent responses, and `reads` for the values that requests are collecting.
    */
   memoryUse(): Record<"connections" | "reads", number> {
     return { connections: this.context.connections.bytes, reads: this.context.reads.bytes };
   }
 
   /**
-   * With port 0, the system chooses a free one.
+   * Serves `api` at this address. With port 0, the system chooses a free one.
    * @throws the system's error if the address is not available
    */
   async listen(api: HttpApi, host: string, port: number): Promise<AddressInfo> {
@@ -119,8 +120,9 @@ export class HttpServer {
     });
     server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, api, limits));
     connections.watch(server);
-    // A client may half-close the connection right after its request. Node.js then discards the request, so one that
-    // still waits in a group or in the queue must begin before Node.js handles the event.
+    // A client may half-close the connection right after its request. Node.js then discards the request, so one whose
+    // start has been delayed, to batch it with others or because the node is busy, must begin or be refused before
+    // Node.js handles the event.
     server.on("connection", (socket) =>
       socket.prependListener("end", () => {
         groups.beginAll();
@@ -138,7 +140,7 @@ export class HttpServer {
 
   /**
    * Announces that the node will stop soon: its readiness check fails, but it still serves requests. Resolves when no
-   * client has sent a request for `quietMs`, or after a multiple of that time. Aborting `takenBack` undoes the
+   * client has sent a request for `quietMs`, or at the latest after ten times as long. Aborting `takenBack` undoes the
    * announcement.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
@@ -146,8 +148,9 @@ export class HttpServer {
   }
 
   /**
-   * Rejects new requests, waits for running ones, and then closes all connections. The callback `last` must close the
-   * WebSockets that are marked with `outlivesServer`.
+   * Rejects new requests, waits a limited time for running ones, fails those that remain, and then closes the
+   * connections. WebSockets that are marked with `outlivesServer` stay open, and the callback `last`, which runs after
+   * that, must close them.
    */
   async close(last?: () => Promise<void>): Promise<void> {
     const { limits, connections, groups } = this.context;

@@ -11,8 +11,8 @@ export interface LineContext {
   readonly clock: Clock;
   readonly faults: Pick<Faults, "report">;
   /**
-   * All WebSockets of this node's links, including those that are closing. `unsentBytes` is the memory of all their
-   * unsent frames.
+   * All WebSockets of this node's links to other sites, including those that are opening or closing. `unsentBytes` is
+   * the memory of all their unsent frames.
    */
   readonly lines: Set<Line>;
   unsentBytes: number;
@@ -42,25 +42,30 @@ export const SOCKET_OPTIONS = {
 } as const;
 
 /**
- * How many bytes are handed to `ws` at a time. On the calling site it copies each frame to mask it, so handing over the
- * whole queue would double its memory.
+ * A link hands further frames to the package `ws` only while that holds fewer unwritten bytes than this. At the end
+ * that has opened the WebSocket, `ws` copies each frame to mask it, so handing over the whole queue would double its
+ * memory.
  */
 const WRITING_BYTES_MAX = 4 * linkLimits.frameBytesMax;
 /** The bytes of memory that a queued frame is assumed to use in addition to its content. */
 const FRAME_BYTES = 512;
 /**
- * How many unsent bytes one WebSocket may hold in addition to its largest message, before it is closed. A correct site
- * reads a batch before it responds to it. So no more than its window of unconfirmed bytes is ever queued, plus one
- * message, which may have any size.
+ * How many unsent bytes one WebSocket of a link may hold in addition to its largest message, before it is closed
+ * because the other site does not read. A link sends only a limited number of bytes (`windowBytesMax`) that the other
+ * site has not confirmed, and a correct site reads them before it confirms them. So no more than that is queued, plus
+ * one message, which may have any size.
  */
 const BESIDE_LARGEST_BYTES_MAX = 4 * linkLimits.windowBytesMax;
 const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_MAX;
-/** How many WebSocket pings and pongs are tolerated in each period. Kvorum sends none, but a proxy may. */
+/**
+ * How many WebSocket pings and pongs a link tolerates in each period of `perMs`, before it closes the connection.
+ * Kvorum sends none, but a proxy may.
+ */
 const PINGS = { max: 32, perMs: 10_000 };
 /**
- * A WebSocket that could write nothing for this long is closed. The time is long because, on a slow network, the kernel
- * accepts more bytes only after it has sent megabytes from its buffer. The check needs no timer: it runs after each
- * send, and heartbeats are sent regularly.
+ * A link's WebSocket that has unsent frames, and has completed none for this long, is closed. The time is long because,
+ * on a slow network, the kernel accepts more bytes only after it has sent megabytes from its buffer. The check needs no
+ * timer: it runs after each send, and heartbeats are sent regularly.
  */
 const STALLED_MS = 5 * linkLimits.batchMs;
 const CLOSING_MS = 2_000;
@@ -78,8 +83,8 @@ export class Line implements LinkSocket {
   #writingBytes = 0;
   /**
    * All frames of one message are queued in the same turn of the event loop, so a turn's bytes stand for the size of a
-   * message. `#turnBytes` counts those of this turn, and `#largestBytes` is the most of any turn since the queue was
-   * last empty.
+   * message, by which the queue may exceed its limit. `#turnBytes` counts those of this turn, and `#largestBytes` is
+   * the most of any turn since the queue was last empty.
    */
   #turnBytes = 0;
   #largestBytes = 0;
@@ -103,8 +108,8 @@ export class Line implements LinkSocket {
   }
 
   /**
-   * Connects this line to its WebSocket. `explain` turns an error that occurs before the socket is open into the reason
-   * for the failure.
+   * Gives this object the WebSocket over which it sends and receives the link's frames. `explain` turns an error that
+   * occurs before the socket is open into the reason for the failure.
    */
   attach(socket: WebSocket, explain = endingOfBreak): void {
     this.#socket = socket;
@@ -131,8 +136,8 @@ export class Line implements LinkSocket {
 
   send(frame: Uint8Array): void {
     if (this.#state === "closing" || this.isEnded) return;
-    // The limits are checked after this call has returned. The check may end the line, and the listener must not be
-    // told so in the middle of its own call of `send`.
+    // The limits are checked after this call has returned. The check may close the WebSocket, and the listener must not
+    // be told so in the middle of its own call of `send`.
     if (this.#turnBytes === 0) queueMicrotask(() => this.#endTurn());
     if (this.#unsentBytes === 0) {
       this.#largestBytes = 0;
@@ -154,8 +159,10 @@ export class Line implements LinkSocket {
   }
 
   /**
-   * Ends the line with `ending` after `delayMs`, unless the WebSocket opens first. This replaces the previous deadline.
-   * While connecting, each call follows a completed step, so it also counts as a sign that the other site is alive.
+   * Sets a deadline for opening or closing the WebSocket: after `delayMs`, the connection ends with the reason
+   * `ending`. The deadline replaces the previous one, and is cancelled when the WebSocket opens. While connecting, this
+   * is called after each completed step, such as the TLS handshake, so it also tells the listener that the other site
+   * is alive.
    */
   endAfter(delayMs: number, ending: Ending): void {
     if (this.isEnded) return;

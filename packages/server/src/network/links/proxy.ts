@@ -13,8 +13,8 @@ import { trustFor } from "./trust.js";
 export const CONNECT_OPTIONS = { autoSelectFamilyAttemptTimeout: 3_000 } as const;
 
 /**
- * One tunnel through the proxy, opened with HTTP's CONNECT. TLS runs inside it, so the proxy sees neither the token nor
- * the data.
+ * One tunnel through a forward proxy, opened with HTTP's CONNECT. For an `https:` target, TLS runs inside the tunnel,
+ * so the proxy sees neither the credentials nor the data.
  */
 export class Tunnel {
   /** The HTTP status of the proxy's response to CONNECT, once it has arrived. */
@@ -71,7 +71,10 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Outcome<URL | und
   );
 }
 
-/** An entry of NO_PROXY is `*`, a domain with its subdomains, an address or a CIDR range, and may have a port. */
+/**
+ * Whether `exception`, an entry of NO_PROXY, exempts `target` from the proxy. An entry is `*`, a domain with its
+ * subdomains, an address or a CIDR range, and may have a port.
+ */
 function covers(exception: string, target: URL): boolean {
   if (exception === "*") return true;
   const [, place = exception, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(exception) ?? [];

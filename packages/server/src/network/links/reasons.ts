@@ -11,8 +11,8 @@ export interface Ending {
 }
 
 /**
- * The header that Kvorum adds when it rejects `GET /v1/link`. It tells such a response from the errors of proxies and
- * of other paths, which lack it.
+ * The header that Kvorum adds when it rejects another site's request to open a link, `GET /v1/link`. By it, the caller
+ * distinguishes such a response from the errors of proxies and of other paths, which lack it.
  */
 export const LINK_HEADER = "Kvorum-Link";
 
@@ -41,7 +41,10 @@ export function endingOfError(to: string, { code = "", message, syscall }: NodeJ
   return offline(`${to} can't be reached (${code})`);
 }
 
-/** Explains an HTTP response that did not open the WebSocket. `body` may be only the beginning of its body. */
+/**
+ * Turns an HTTP response that did not open a link's WebSocket to the site `to` into a reason for the operator, and says
+ * whether waiting may help. `body` may be only the beginning of the response's body.
+ */
 export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: IncomingMessage, body: string): Ending {
   const said = `${to} responds with ${status}`;
   const detail = detailOf(body);
@@ -49,7 +52,8 @@ export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: 
   if (status >= 300 && status < 400)
     return refused(`${said}, and a link follows no redirect; it leads to ${shown(headers.location ?? "no address")}`);
   if (detail === undefined) return refused(`${said}, but not as Kvorum does; check the address, and any proxy there`);
-  // A wrong path gives 404, or 401 if the cluster requires tokens. The missing header tells that from a rejected link.
+  // A wrong path gives 404, or 401 if the cluster requires tokens. A node that rejects the link itself adds the header
+  // `Kvorum-Link`, so a response without it came from another path or from a proxy.
   if ((status === 401 || status === 404) && headers[LINK_HEADER.toLowerCase()] === undefined)
     return refused(`${said}: the address has a wrong path, or a proxy there refuses the link`);
   return refused(`${said}: ${detail}`);

@@ -25,8 +25,8 @@ const OPENING_MS = { first: 10_000, step: linkLimits.silenceMs - 1_000 };
 const REFUSAL_CHARS_MAX = 4_096;
 
 /**
- * Resolves every loopback name as `localhost`. Some systems ask DNS for names under `.localhost`, and the result could
- * lead to another machine.
+ * The DNS lookup for a link to a loopback address, which resolves any name as `localhost`. Some systems ask DNS for
+ * names under `.localhost`, and the result could lead to another machine, although such a link may run without TLS.
  */
 const lookUpLoopback: LookupFunction = (_, options, found) => lookup("localhost", options, found);
 

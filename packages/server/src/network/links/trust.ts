@@ -8,7 +8,10 @@ interface NativeContext {
   addCACert(pem: string): void;
 }
 
-/** Trusts the link's `ca` and everything that Node.js trusts by default, for the host of `url`. */
+/**
+ * Returns the TLS options for a connection to `url`. Its certificate must be for that host, and come from the
+ * certificate authority `ca`, if one is given, or from one that Node.js trusts by default.
+ */
 export function trustFor(url: URL, ca: string | undefined): Trust {
   const trust: Trust = {
     rejectUnauthorized: true,

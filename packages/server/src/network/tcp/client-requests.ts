@@ -7,8 +7,9 @@ import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../../bas
 import type { TcpSession } from "./tcp-peer.js";
 
 /**
- * How many requests, and how many bytes, of one connection may wait here. No memory budget counts them, so beyond these
- * limits they skip the queue and go to the node, which has limits of its own.
+ * How many requests, and how many bytes, of one client connection may wait in the queue that limits how much work
+ * begins in one turn of the event loop. No memory budget counts them, so beyond these limits they skip the queue and go
+ * to the node, which has limits of its own.
  */
 const HELD_MAX = 64;
 const HELD_BYTES_MAX = 32 * 1024;
@@ -16,11 +17,14 @@ const HELD_BYTES_MAX = 32 * 1024;
 export class ClientRequests implements Waiter {
   readonly #held: { readonly envelope: Envelope; readonly sinceMs: number }[] = [];
   /**
-   * The last turn of the request queue in which this connection was let through. Its further requests in that turn need
-   * not wait.
+   * The request queue lets only a few connections begin work in each turn of the event loop. This is the number of the
+   * last turn in which it let this connection through, whose further requests in that turn need not wait.
    */
   #turn = -1;
-  /** How many bytes had been read from the socket when this connection was last let through. */
+  /**
+   * How many bytes had been read from the socket when this connection's requests were last let through the request
+   * queue. What was read since then is taken as the size of its waiting requests.
+   */
   #passedBytes = 0;
 
   constructor(

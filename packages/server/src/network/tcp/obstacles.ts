@@ -53,8 +53,8 @@ export class Obstacles {
   }
 
   /**
-   * Records and logs the errors of a connection that this node opens. With `mayBePlain`, TLS is optional or off, so a
-   * member that breaks off the TLS handshake is not reported.
+   * Records and logs the errors of a connection that this node opens. The usual errors of a member that is down are
+   * left out. With `mayBePlain`, TLS is optional or off, so a member that breaks off the TLS handshake is not reported.
    */
   dialled(socket: Socket, address: Address, host: string, mayBePlain: boolean): void {
     let shown: Readonly<Record<string, string>> = {};
@@ -62,8 +62,8 @@ export class Obstacles {
       this.note(address, why);
       this.#write("cannot connect to a member", { address, why, ...shown });
     };
-    // This listener must run first: that of Node.js destroys the socket if it rejects the certificate, which cannot be
-    // read after that.
+    // Save the certificate's details for the log. This listener must run before that of Node.js, which destroys the
+    // socket if it rejects the certificate, and the certificate cannot be read after that.
     socket.prependOnceListener("secure", () => (shown = certificateOf(socket as TLSSocket)));
     let isResolved = isIP(host) !== 0;
     const begunMs = this.clock.monotonicMs();

@@ -1,6 +1,6 @@
 /**
- * A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has
- * proven to be a member.
+ * A node's end of a connection of the peer protocol, inbound or outbound. It extends the connection class that clients
+ * use, and can also hold frames back until the other side has proven to be a member.
  */
 import type { Socket } from "node:net";
 import { distrustOf, FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
@@ -14,8 +14,8 @@ export class PeerConnection extends FrameConnection implements Pipe {
   }
 
   /**
-   * Stops reading from this socket until the process has accepted the connections that are waiting. Meanwhile further
-   * frames stay in the kernel's buffers.
+   * Stops reading from this socket while the process is busy accepting new connections, so that it can accept them
+   * faster. That pause is limited. Meanwhile further frames stay in the kernel's buffers.
    */
   pauseWhileAccepting(): void {
     this.socket.pause?.();

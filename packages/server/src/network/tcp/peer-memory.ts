@@ -7,11 +7,15 @@ import { MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
 /** The bytes of memory that an open connection uses even while it has no buffered data. */
 const CONNECTION_BYTES = 16 * 1024;
-/** The fraction of the limit that the connections from one IP address may hold while others need memory. */
+/**
+ * The fraction of the memory limit for the peer port's inbound connections that those from one IP address may hold,
+ * while other addresses need memory.
+ */
 const ADDRESS_SHARE = 3 / 4;
 /**
- * How many connections with large frames may exceed a small memory limit at once. Several may, because a single frame
- * cannot be rejected: its connection would have to close, and all requests on it would fail.
+ * How many connections with large frames may at the same time exceed the memory limit for the peer port's inbound
+ * connections, if that limit is small. Several may, because a frame that is arriving cannot be rejected alone: its
+ * connection would have to close, and all requests on it would fail.
  */
 const OVERDRAWN_MAX = 16;
 

@@ -4,8 +4,7 @@
  * together.
  *
  * Replies return on the connection of their request. So two nodes that ask each other have two connections, and each
- * can close and reopen its own when no replies arrive, without waiting for TCP to notice a dead connection: see {@link
- * TcpNetwork.forget}.
+ * can close and reopen its own when no replies arrive, without waiting for TCP to notice a dead connection.
  *
  * Byte arrays in a received message share memory with the buffer that the socket has read (at most 64 KiB). They may be
  * used until a flush has ended, but must be copied if they are kept longer. Copying every frame on arrival would cost
@@ -63,7 +62,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   readonly #outboundOptions: FrameConnectionOptions;
   readonly #inboundOptions: FrameConnectionOptions;
   readonly #peers = new Map<Address, TcpPeer>();
-  /** Second connections, which carry only gossip: see {@link TcpPeer.isCrowded}. */
+  /**
+   * By address, second connections that carry only gossip. One is used while the main connection to that member is
+   * congested, where a heartbeat could wait so long that this node seems down.
+   */
   readonly #gossipPeers = new Map<Address, TcpPeer>();
   /** All open connections, with the time when each was opened: those that send no greeting in time are closed. */
   readonly #sessions = new Map<TcpSession, number>();
@@ -151,8 +153,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     if (this.#whenClosed !== undefined || this.#options.mayDial?.(to) === false) return "closed";
     const clusterId = this.clusterId();
     const overtakes = envelope.message.kind === "gossip" && this.#peers.get(to)?.isCrowded() === true;
-    // Gossip that overtakes a congested connection is sent on that connection too, so nothing depends on the second
-    // one. It does no harm if gossip arrives twice.
+    // If the main connection is congested, gossip is also sent on a second one, where it need not wait. It is still
+    // sent on the main connection too, so nothing depends on the second. It does no harm if gossip arrives twice.
     if (overtakes) this.#sessionTo(this.#gossipPeers, to, clusterId)?.send(clusterId, envelope);
     const session = this.#sessionTo(this.#peers, to, clusterId);
     const result = session?.send(clusterId, envelope) ?? "closed";
@@ -165,8 +167,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   /**
-   * Closes the connection to an address, so that the next message opens a new one. For a member that has not answered
-   * several requests in a row.
+   * Closes the outbound connection to an address, so that the next message opens a new one at once. Only tests call it.
    */
   forget(address: Address): void {
     const peer = this.#peers.get(address);
@@ -186,7 +187,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#obstacles.at(address);
   }
 
-  /** The bytes that inbound connections have buffered, plus those that wait to be sent to members. */
+  /**
+   * The memory of the peer port's inbound connections, plus the bytes that wait to be sent on all other connections.
+   */
   get memoryBytes(): number {
     let bytes = this.#memory.bytes;
     for (const { pipe } of this.#sessions.keys()) if (pipe.memory === undefined) bytes += pipe.queuedBytes;
@@ -199,14 +202,17 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return { ...this.#frames, ...this.#counts, heldBytes, cut, inbound, outbound: this.#sessions.size - inbound };
   }
 
-  /** Sends what is in the queues, for at most `lingerMs`, and delivers no more messages. */
+  /**
+   * Stops listening, and closes all connections. Frames that are queued for sending get at most `lingerMs` to leave,
+   * and no further incoming messages are delivered. Calls `done` when all is closed.
+   */
   close(done: () => void): void {
     if (this.#whenClosed !== undefined) {
       this.#whenClosed.push(done);
       return this.#finishClose();
     }
-    // Queued requests are started first. On closing, each client is told which of its requests this node has read, and
-    // it expects a response to those.
+    // Clients' requests that are waiting to begin are started first. On closing, each client is told which of its
+    // requests this node has read, and it expects a response to those.
     for (const requests of this.#clients.values()) requests.proceed();
     this.#whenClosed = [done];
     for (const session of this.#sessions.keys()) session.leave();
@@ -278,8 +284,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   /**
-   * The reason to give for a rejected connection. The node's core cannot tell a certificate that TLS has rejected from
-   * a missing one, so in that case this gives the reason from TLS instead.
+   * The reason to give for a rejected connection. That is normally `refusal`. But the node's core cannot tell a
+   * certificate that TLS has rejected from a missing one, so for a rejected certificate this gives the reason from TLS.
    */
   causeOf(session: TcpSession, refusal: string): string {
     const why = session.handshake.refusal === "unauthorized" ? session.pipe.distrust : undefined;
@@ -339,16 +345,17 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   /**
-   * Reports a lost connection immediately, before a new connection to the address accepts messages: otherwise the
-   * handler would count those as lost too.
+   * Tells the node that an outbound connection has ended, and so its unanswered messages are lost. That happens
+   * synchronously, before a new connection to the address accepts messages, which the node would otherwise count as
+   * lost too. Nothing is reported for a connection that was already replaced, or while the network closes.
    */
   #lose(session: TcpSession): void {
     // The loss of a connection that carries only gossip is not reported, because no request waits for a reply on it.
     this.#gossipPeers.get(session.address)?.leave(session, this.#clock.monotonicMs());
     const isCurrent = this.#peers.get(session.address)?.leave(session, this.#clock.monotonicMs()) === true;
     if (isCurrent && this.#whenClosed === undefined) {
-      // The gossip connection is closed too: the fault that broke the main connection may have silently broken that one
-      // as well.
+      // If there is a second connection to this address for gossip, it is closed too: the fault that broke the main
+      // connection may have silently broken that one as well.
       this.#gossipPeers.get(session.address)?.session?.pipe.destroy("the connection for requests has ended");
       this.#options.handler.lost(session.address, session.mayHaveArrived, session.lastReadThere);
     }
@@ -360,8 +367,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     if (session?.pipe.open === true && session.greetedAs === clusterId) return session;
     if (peer === undefined || !peer.mayDial(this.#clock.monotonicMs())) return undefined;
     const next = this.#dial(peer);
-    // The old connection was opened with another cluster id, before this node had joined. It is closed after its last
-    // frames, and not reported as lost.
+    // If the old connection is still open, its greeting had another cluster id, from before this node joined. It is
+    // closed after its last frames, and not reported as lost.
     session?.pipe.end("replaced by a connection with a new greeting");
     return next;
   }

@@ -46,7 +46,10 @@ export interface TcpNetworkOptions {
   readonly text: TextCodec;
   /** Whether this node may connect to an address. If not, the address counts as unreachable. */
   readonly mayDial?: ((address: Address) => boolean) | undefined;
-  /** Returns the greeting with which this node begins a connection. It is called for each new one. */
+  /**
+   * Returns this node's greeting (its handshake message) for a new connection. `to` is the address that it dials, or
+   * the greeting that it responds to.
+   */
   readonly hello: (to?: Address | Hello) => Hello;
   /**
    * Returns the cluster's ID, or NO_CLUSTER until the node has joined one. When it changes, connections with the old ID

@@ -31,16 +31,16 @@ export class TcpPeer {
   }
 
   /**
-   * Whether the next connection uses TLS. While a cluster is switching to TLS, some members accept only connections
-   * with TLS and others only those without. So after a failure the other kind is tried.
+   * Whether the next connection uses TLS. While a cluster is switching to TLS, which is then optional, some members
+   * accept only connections with TLS and others only those without. So after a failure the other kind is tried.
    */
   get isSecure(): boolean {
     return this.#isSecure;
   }
 
   /**
-   * False during the pause after a failed attempt. Messages are then refused immediately, so that their sender can ask
-   * another member.
+   * Whether a new connection to this address may be opened: false during the backoff after a failed attempt. Messages
+   * are then refused immediately, so that their sender can ask another member.
    */
   mayDial(nowMs: number): boolean {
     return nowMs >= this.#notBeforeMs;
@@ -48,7 +48,7 @@ export class TcpPeer {
 
   /**
    * Whether much data waits on the connection, or has passed since the last call. A heartbeat could wait behind it for
-   * so long that this node seems down, so gossip takes a connection of its own (I199).
+   * so long that this node seems down, so gossip is then also sent on a connection of its own (I199).
    */
   isCrowded(): boolean {
     if (this.session?.isAdmitted !== true) return false;
@@ -75,9 +75,9 @@ export class TcpPeer {
   }
 
   /**
-   * The connection has ended. Returns false if another one had replaced it already. If the other side has not accepted
-   * the greeting, this counts as a failed attempt: otherwise a node that is refused would reconnect in an endless loop.
-   * After any other connection, a new one may be opened immediately.
+   * Records that the connection `session` has ended. Returns false if another one had replaced it already. If the other
+   * side has not accepted the greeting, this counts as a failed attempt, and a backoff begins: otherwise a node that is
+   * refused would reconnect in an endless loop. After any other connection, a new one may be opened immediately.
    */
   leave(session: TcpSession, nowMs: number): boolean {
     if (this.session !== session) return false;

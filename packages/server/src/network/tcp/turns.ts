@@ -2,8 +2,8 @@
 import type { Clock } from "@kvorum/core";
 
 /**
- * How long the same key stays suppressed. Members and clients that fail reconnect every second or more often, and would
- * otherwise flood the log.
+ * The period within which a log message with the same cause (key) is written only once. Members and clients that fail
+ * to connect retry every second or more often, and would otherwise flood the log.
  */
 const QUIET_MS = 60_000;
 

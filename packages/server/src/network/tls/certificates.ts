@@ -13,7 +13,10 @@ import { operands } from "@kvorum/core/checks";
 import { ConfigError } from "../../config/config-error.js";
 import { trialHandshake } from "./trial-handshake.js";
 
-/** A member's certificate needs both key usages, because a member accepts connections and also opens them. */
+/**
+ * A member's certificate needs both of these extended key usages, because a member accepts connections and also opens
+ * them.
+ */
 const USAGES = ["serverAuth", "clientAuth"] as const;
 const LOOK_MS = 2_000;
 const DAY_MS = 86_400_000;
@@ -86,7 +89,10 @@ export class Certificates {
     return /^[\w-][\w.-]*$/.test(host) && this.#loaded.own.checkHost(host, { subject: "never" }) !== undefined;
   }
 
-  /** Calls `use` now, and again when the files have changed. */
+  /**
+   * Calls `use` with the current certificates, and again whenever changed files have passed the checks. The first call
+   * starts polling the files.
+   */
   follow(use: (options: SecureContextOptions) => void): void {
     if (this.#listeners.length === 0) this.#lookLater();
     this.#listeners.push(use);
@@ -130,8 +136,9 @@ export class Certificates {
     try {
       checkTls({ ...loaded.files, ca: before.files.ca }, USAGES, clock.wallMs());
     } catch {
-      // The old ca.crt does not trust the new certificate. That is only a warning, because this node cannot know
-      // whether the other members already have the new ca.crt.
+      // The old ca.crt does not trust the new certificate, so members that still have the old one will refuse it. The
+      // certificate is used anyway, with a warning, because this node cannot know whether the other members already
+      // have the new ca.crt.
       log(
         "warn",
         "the new certificate is from another certificate authority; members and clients need the new ca.crt",
@@ -145,7 +152,8 @@ export class Certificates {
     const nowMs = clock.wallMs();
     const { endsAtMs, what } = this.#loaded.firstToEnd;
     const begin = new Date(this.#loaded.own.validFrom);
-    // The certificate was valid when it was loaded, so the clock has been set back since.
+    // The certificate was valid when it was loaded. So if its validity now lies in the future, the clock has been set
+    // back.
     const isEarly = nowMs < begin.getTime();
     const state = isEarly
       ? "is not yet valid by this machine's clock"
@@ -172,7 +180,10 @@ function isSame(a: Files, b: Files): boolean {
   return (["ca", "cert", "key"] as const).every((file) => a[file].content.equals(b[file].content));
 }
 
-/** @throws Error if other members would not accept these files as this member's */
+/**
+ * Validates a member's certificate, key and CA certificate, including by a trial handshake.
+ * @throws Error if other members would not accept these files as this member's
+ */
 async function checked(files: Files, { name, clock }: CertificatesOptions): Promise<Loaded> {
   const { pem, chain } = checkTls(files, USAGES, clock.wallMs());
   const own = (chain[0] as Link).certificate;

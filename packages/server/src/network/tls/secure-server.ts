@@ -6,9 +6,15 @@ import type { Server, Socket } from "node:net";
 import { createServer } from "node:tls";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 
-/** The first byte of every connection with TLS. HTTP and the peer protocol begin with a letter. */
+/**
+ * The first byte of every connection with TLS. Plain HTTP and the peer protocol begin with a letter, so one port can
+ * serve connections with and without TLS.
+ */
 const TLS_RECORD = 0x16;
-/** The timeout is long, because a device on a slow network needs several seconds just to transfer the certificates. */
+/**
+ * The timeout for an inbound TLS handshake. It is long, because a device on a slow network needs several seconds just
+ * to transfer the certificates.
+ */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** How many TLS handshakes may be in progress at once. Above this number, the oldest is closed. */
 const HANDSHAKES_MAX = 1_024;
@@ -28,7 +34,8 @@ export interface HandshakeWatcher {
 
 /**
  * Makes the existing `connection` listeners of `server` receive TLS sockets, once their handshake is complete. A client
- * certificate is requested but not required: `certifiedBy` tells whether a socket has a valid one.
+ * certificate is requested but not required: `certifiedBy` tells whether a socket has a valid one. If TLS is optional,
+ * the listeners also receive the plain sockets of clients that use none.
  */
 export function secureServer(server: Server, tls: TlsForServer, watcher: HandshakeWatcher): void {
   const serve = server.listeners("connection") as ((socket: Socket) => void)[];
@@ -77,7 +84,10 @@ function nameOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-/** Looks at the first byte, and leaves it to be read. */
+/**
+ * Calls `decide` with the connection's first byte, which shows whether it uses TLS, and leaves that byte to be read.
+ * Closes the socket if none arrives in time.
+ */
 function afterFirstByte(socket: Socket, decide: (byte: number | undefined) => void): void {
   const failed = (): void => void socket.destroy();
   socket.setTimeout(HANDSHAKE_TIMEOUT_MS, failed);

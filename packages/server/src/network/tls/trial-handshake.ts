@@ -6,7 +6,10 @@
 import { duplexPair } from "node:stream";
 import { connect, createServer, type SecureContextOptions } from "node:tls";
 
-/** @throws Error if the handshake fails, with the reason that TLS gives */
+/**
+ * Tests a member's certificate files by a TLS handshake of the member with itself, in memory.
+ * @throws Error if the handshake fails, with the reason that TLS gives
+ */
 export async function trialHandshake(files: SecureContextOptions): Promise<void> {
   const [near, far] = duplexPair();
   try {

@@ -10,78 +10,101 @@ import type { OwnMemory } from "./resident.js";
 const MIB = 1024 * 1024;
 
 /**
- * A lower limit is treated as this one. Node.js and one worker alone need nearly this much, so no large request would
- * ever be admitted below it.
+ * If the memory limit of the container or machine is lower, the gauge acts as if it were this. Node.js and one worker
+ * process alone need nearly this much, so no large request would ever be admitted below it.
  */
 const LIMIT_BYTES_MIN = 256 * MIB;
 /**
- * The *margin*: a share of the limit, up to a maximum. Memory use within one margin of the limit counts as near it, and
- * the thresholds below are multiples of the margin.
+ * The *margin* is the unit in which the gauge measures free memory: this share of the container's or machine's memory
+ * limit, but at most `bytesMax`. With less than one margin free, the node counts as near its limit. The thresholds in
+ * {@link LEFT} are multiples of it.
  */
 const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
 /**
- * The thresholds of the gauge's reactions, as the number of margins that are still free when each begins: collecting
- * garbage, counting as near the limit, freeing caches, refusing new keys (`full`), refusing large requests, refusing
- * even the reserve of keys (`exhausted`), and ending the worker processes.
+ * How little free memory triggers each of the gauge's reactions, in margins (a margin is 30% of the memory limit, at
+ * most 600 MiB). `collect`: collect garbage while large requests arrive. `near`: slow down background work. `free`:
+ * also empty caches. `full`: refuse new keys. `refuse`: refuse large requests. `exhausted`: refuse even the new records
+ * that deletes need. `endWorkers`: end the worker processes.
  */
 const LEFT = { collect: 1.3, near: 1, free: 0.7, full: 0.55, refuse: 0.4, exhausted: 0.3, endWorkers: 0.15 } as const;
 /**
- * A growing hash table of the key index needs a larger block than the one that it frees. So a part of the freed memory
- * that the allocator has kept may be of no use for new keys. That part is assumed to be at most this share of the
- * memory in use.
+ * When the gauge judges whether there is memory for new keys, it does not count on all the freed memory that the
+ * allocator has kept: a growing hash table of the key index needs a larger block than the ones that were freed. It
+ * takes that memory as unusable, up to this share of the memory in use.
  */
 const FRAGMENTS_SHARE = 1 / 4;
 /**
- * A garbage collection that only serves to find out whether the memory is full waits at least `ms` after the last one,
- * and at least `times` as long as that one took.
+ * A garbage collection that only serves to find out whether the memory is full normally waits at least `ms` after the
+ * last such collection, and at least `times` as long as that one took. It comes sooner only if the memory in use has
+ * grown much since.
  */
 const JUDGE_AGAIN = { ms: 2_000, times: 30 } as const;
-/** While the memory stays full, a garbage collection checks that again after this time. */
+/**
+ * While the node refuses new keys because its memory is full, it collects garbage to see whether deletes have made
+ * room. Those collections are at least this far apart.
+ */
 const FULL_AGAIN_MS = 10_000;
-/** The time between two readings of the limit, which changes when a container is resized. */
+/** How often the memory limit of the container or machine is read again, since a container can be resized. */
 const LIMIT_AGAIN_MS = 5_000;
 /**
- * The memory that is set aside for the worker processes even while none runs, because a worker cannot reuse what the
- * node's allocator has kept. It is at most `bytes`, and at most `shareAboveMin` of the limit above its minimum. The
- * admission of {@link FEW_REQUESTS} leaves the share `spare` of it untouched.
+ * How much memory the gauge counts for the worker processes (which run large merges and patches) even while none runs,
+ * because a new one cannot reuse what the node's allocator has kept. It is `bytes`, or the share `shareAboveMin` of
+ * what the memory limit has above {@link LIMIT_BYTES_MIN}, if that is less. The few requests that are admitted beyond
+ * the usual threshold ({@link FEW_REQUESTS}) may use the share `spare` of it.
  */
 const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3, spare: 0.5 } as const;
 /**
- * The memory cost of a request: parsed, copied and sent to the replicas, it takes about `times` its size, of which the
- * share `buffers` is in buffers.
+ * The estimated memory cost of a large request, by which it is admitted. While it is parsed, copied and sent to the
+ * replicas, it takes about `times` its size. The share `buffers` of that is in buffers, which can reuse freed memory
+ * that the allocator has kept.
  */
 const COST = { times: 6, buffers: 2 / 3 } as const;
 /**
- * The total cost of the requests that are still admitted when the node is near its limit only because the allocator has
- * kept freed memory. It must cover one patch of the largest document, which asks for admission at each of its steps, or
- * that patch would be refused forever.
+ * Freed memory that the allocator has kept can hold a node above the threshold for refusing large requests. Such a node
+ * still admits requests up to this total estimated memory cost: the share `margins` of the gauge's safety margin
+ * ({@link MARGIN}), but at least `bytesMin`. That must cover one patch of the largest document, which asks for
+ * admission at each of its steps, or that patch would be refused forever.
  */
 const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
-/** How long the cost of an admitted request stays reserved. After that, the measurement is taken to include it. */
+/**
+ * Near the memory limit, the estimated memory of admitted large requests is added to the measured use, which does not
+ * show it yet. That sum is reset at this interval, by when the measurements are taken to include it.
+ */
 const RESERVED_MS = 250;
 /**
- * The time between measurements: `calm` normally, and `busy` when memory is getting short, as during the `BUSY_MS`
- * after a large request.
+ * The time between two measurements of the memory. It is `busy` if little memory is free, or if it is getting short and
+ * a large request has arrived in the last `BUSY_MS`. Otherwise it is `calm`.
  */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
 /**
- * Garbage is collected again when the memory has grown by this many margins since its lowest point: `near` the limit,
- * and `before` that.
+ * How much the memory must have grown, from its lowest point since the last garbage collection, to cause the next one.
+ * The unit is the gauge's safety margin below the memory limit ({@link MARGIN}). `near` applies with less than one
+ * margin free, and `before` a little earlier, while large requests arrive.
  */
 const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
-/** The least time between a garbage collection and the next one that a request causes because it does not fit. */
+/**
+ * Before a large request is refused for lack of memory, the gauge empties caches and collects garbage, unless the last
+ * collection was less than this long ago.
+ */
 const FREE_AGAIN_MS = 1_000;
 /**
- * Reports show a shortage for this long after the last refusal, because the memory in use rises and falls within a
- * second.
+ * After a request was refused for lack of memory, the node's reports show a shortage for this long, because the memory
+ * in use rises and falls within a second. It is also the quiet time before another refusal is logged, and the interval
+ * of garbage collections on an idle node near its limit.
  */
 const SHOWN_MS = 60_000;
 
 export interface GaugeOptions {
-  /** Reads the limit as it is now. After the first call, an exception leaves the last limit in force. */
+  /**
+   * Reads the current memory limit of the container or machine. If any call but the first throws, the last limit stays
+   * in force.
+   */
   readonly limitBytes: () => number;
-  /** Undefined if the storage engine keeps no index of keys in memory, so that refusing keys would not help. */
+  /**
+   * The switch by which the gauge makes the node refuse new keys when its memory is full. Undefined if the storage
+   * engine keeps no index of keys in memory, so that refusing keys would not help.
+   */
   readonly keys?: Pick<KeyAdmission, "fullness" | "update"> | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "after">;
   readonly log: Log;
@@ -89,7 +112,10 @@ export interface GaugeOptions {
   readonly workers: { residentBytes(): number; endIdle(): void; endAll(): void };
   readonly emptyCaches: () => void;
   readonly collectGarbage: (isThorough: boolean) => void;
-  /** A thorough collection that also runs where `collectGarbage` does nothing. */
+  /**
+   * Runs a thorough garbage collection, also in a node that is embedded in a program, where `collectGarbage` may do
+   * nothing. The gauge uses it before it declares the memory full.
+   */
   readonly forceCollection: () => void;
 }
 
@@ -104,14 +130,26 @@ export class Gauge implements MemoryGauge {
   #availableBytes: number;
   #limitReadAtMs: number;
   #now: Reading;
-  /** When a collection last decided whether the memory is full, how long it took, and how much was in use after it. */
+  /**
+   * The last garbage collection that was run to find out whether the memory is too full for new keys: when it ended,
+   * how long it took, and how much memory was in use after it. These decide when the next one is due.
+   */
   #judged = { atMs: -Infinity, tookMs: 0, liveBytes: 0 };
   #admittedAtMs = -Infinity;
-  /** The lowest readings since the last garbage collection, against which growth is measured. */
+  /**
+   * The lowest memory use since the last garbage collection, in total and in buffers. Enough growth above it causes the
+   * next collection.
+   */
   #lowest = { totalBytes: 0, bufferBytes: 0 };
-  /** The total size of the large requests that have asked for admission since the last reading. */
+  /**
+   * The total size of the large requests that have asked for admission since the memory was last measured. From 1 MiB
+   * on, the next such request causes a new measurement.
+   */
   #unmeasuredBytes = 0;
-  /** The cost of the requests that were admitted near the limit since `#reservedAtMs`. */
+  /**
+   * The estimated memory of the large requests that were admitted since `#reservedAtMs` while memory was short. It
+   * counts against further requests, because the measurements may not show it yet.
+   */
   #reservedBytes = 0;
   #reservedAtMs = -Infinity;
   #freedAtMs = -Infinity;
@@ -144,15 +182,19 @@ export class Gauge implements MemoryGauge {
     return Math.min(WORKER.bytes, (this.#limitBytes - LIMIT_BYTES_MIN) * WORKER.shareAboveMin);
   }
 
-  /** The node's own memory without what its allocator has kept. It includes garbage. */
+  /**
+   * The resident memory of the node's own process, less the freed memory that its allocator has kept for reuse. Garbage
+   * that is not yet collected still counts.
+   */
   get #liveBytes(): number {
     return this.#now.residentBytes - this.#now.reusableBytes;
   }
 
   /**
-   * How full the memory is by the last reading. New keys are refused before large requests are, so that a full node can
-   * still read and overwrite large values. But while large requests run, much of the memory is theirs and will soon be
-   * free again. New keys are then refused only from the same point as those requests.
+   * Whether there is memory for new keys, by the last measurement. New keys are refused before large requests are, so
+   * that a full node can still read and overwrite large values. But while large requests run, much of the memory is
+   * theirs and will soon be free again. So in that case, a node that still accepts new keys begins to refuse them only
+   * at the threshold for large requests.
    */
   get #fullness(): Fullness {
     const { reusableBytes, atMs } = this.#now;
@@ -165,8 +207,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether memory is really short, or a request was refused just now. Freed memory that the allocator has kept does
-   * not count, or a node would seem short forever after one flood of large requests.
+   * Whether the node is near its memory limit, or has refused a request for lack of memory in the last `BUSY_MS`.
+   * Background work then slows down. Freed memory that the allocator has kept does not count, or a node would seem
+   * short forever after one flood of large requests.
    */
   get isNear(): boolean {
     const { atMs, reusableBytes } = this.#now;
@@ -205,9 +248,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Drops the reserved cost of requests that have ended. Otherwise a client that sends large requests one after the
-   * other would be refused because of its earlier ones. What those have left behind shows in the next measurement,
-   * which is therefore made due at once.
+   * Called when no client request is running. Forgets the estimated memory of the large requests that were admitted, or
+   * a client that sends such requests one after the other would be refused because of its earlier ones. The next large
+   * request then causes a new measurement, which shows what they have left behind.
    */
   releaseReserved(): void {
     if (this.#reservedBytes === 0) return;
@@ -221,9 +264,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether requests with this total cost may run. The allocator never returns the freed memory that it has kept, so
-   * after a flood that memory alone can hold a node beyond the threshold for refusals. Such a node still admits a few
-   * requests at a time, up to the threshold at which it would end its workers.
+   * Whether there is room for large requests that together are estimated to need `costBytes` of memory. The allocator
+   * never returns the freed memory that it has kept, so after a flood that memory alone can hold a node beyond the
+   * threshold for refusals. Such a node still admits a few requests at a time, up to the last threshold, at which it
+   * would end its worker processes.
    */
   #fits(costBytes: number): boolean {
     const { reusableBytes } = this.#now;
@@ -248,7 +292,8 @@ export class Gauge implements MemoryGauge {
   #look(): void {
     this.#readLimit();
     this.#measure();
-    // On a nearly full node, even the garbage of small requests could use up the rest between two calm measurements.
+    // Measure often if little memory is free, also without large requests: on a nearly full node, even the garbage of
+    // small requests could use up the rest between two measurements at the usual interval.
     const isWatchful =
       (this.#isBusy && this.#isBeyond(LEFT.collect)) || this.#isBeyond(LEFT.free, -this.#now.reusableBytes);
     this.#cancel = this.#options.clock.after(isWatchful ? LOOK_MS.busy : LOOK_MS.calm, () => this.#look());
@@ -270,9 +315,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Takes a reading, and frees memory if that is due. Growth of the buffers counts even while the resident memory stays
-   * the same: they first fill what the allocator has kept, and if they were collected only after that, each round would
-   * take a little more from the system.
+   * Measures the memory, and reacts: it collects garbage if that is due, updates whether new keys are refused, and ends
+   * the worker processes as a last resort. Growth of the buffers can cause a collection even while the resident memory
+   * stays the same. New buffers first fill the freed memory that the allocator has kept, and if they were collected
+   * only after that, each round would take a little more from the system.
    */
   #measure(): void {
     const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
@@ -288,7 +334,8 @@ export class Gauge implements MemoryGauge {
     const isStale = atMs - this.#freedAtMs >= SHOWN_MS && this.isNear;
     if (this.#isJudgementDue) this.#judge();
     else if (isDue || isStale) this.#free(this.#isBeyond(LEFT.free));
-    // Garbage can only make the memory seem fuller, so an improvement needs no collection to be believed.
+    // Garbage can only make the memory seem fuller than it is. So if this measurement shows more room for new keys than
+    // was last reported, it is passed on without a garbage collection to confirm it.
     const { keys } = this.#options;
     if (keys !== undefined && this.#fullness < keys.fullness) keys.update(this.#fullness);
     const leftBytes = this.#limitBytes - this.#now.totalBytes;
@@ -296,8 +343,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether to find out by a collection how full the memory really is. That is needed if it seems fuller than it was
-   * judged to be, and from time to time while it is full, because what deletes have freed is garbage at first.
+   * Whether to run a garbage collection now, to find out whether the memory is really too full for new keys. That is
+   * due if the last measurement looks worse than the state in force (`keys.fullness`), and from time to time while the
+   * memory is full, because what deletes have freed is garbage at first. Such collections are rate-limited.
    */
   get #isJudgementDue(): boolean {
     const { keys } = this.#options;
@@ -319,8 +367,8 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Collects garbage. With `isAll`, it also frees what takes time to rebuild: idle workers, caches, and the heap's
-   * empty pages.
+   * Collects garbage. With `isAll`, it also frees what takes time to rebuild: idle worker processes, caches, and the
+   * heap's empty pages.
    */
   #free(isAll: boolean, collectGarbage = this.#options.collectGarbage): void {
     const { workers, emptyCaches } = this.#options;
@@ -340,7 +388,11 @@ export class Gauge implements MemoryGauge {
     return { ...own, totalBytes: own.residentBytes + workers.residentBytes(), atMs: clock.monotonicMs() };
   }
 
-  /** Whether less than this many margins of memory would be free, if `moreBytes` were in use in addition. */
+  /**
+   * Whether less than `margins` times the gauge's safety margin (a share of the memory limit) would be free, if
+   * `moreBytes` were in use in addition to the last measurement. The worker processes count with at least
+   * `workerBytes`.
+   */
   #isBeyond(margins: number, moreBytes = 0, workerBytes = this.#workerBytes): boolean {
     const { totalBytes, residentBytes } = this.#now;
     const usedBytes = Math.max(totalBytes, residentBytes + workerBytes);

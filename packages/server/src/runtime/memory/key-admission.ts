@@ -4,15 +4,19 @@
  */
 import { WAYS_TO_MEMORY, type Faults, type KeyRoom, type Log } from "@kvorum/core";
 
-/** `full`: only the reserve is left, for deletes and for keys that replace removed ones. `exhausted`: not even that. */
+/**
+ * How full the node's memory is. `room`: new keys are accepted. `full`: they are refused, except for records that
+ * deletes need, and for keys that take the place of removed ones. `exhausted`: those are refused too.
+ */
 export const Fullness = { room: 0, full: 1, exhausted: 2 } as const;
 export type Fullness = (typeof Fullness)[keyof typeof Fullness];
 
 export class KeyAdmission implements KeyRoom {
   #fullness: Fullness = Fullness.room;
   /**
-   * How many more records were removed than added since the memory became full. A table of the index shrinks only when
-   * it is half empty, so the gauge does not see a few deletes. But each leaves a free slot, which a new key can take.
+   * How many more records were removed than added since the memory became full. A hash table of the store's key index
+   * shrinks only when it is half empty, so a few deletes free no measurable memory. But each leaves a free slot in the
+   * table, so that many new keys are accepted.
    */
   #freeSlots = 0;
 

@@ -3,16 +3,17 @@ import { readFileSync } from "node:fs";
 import { memoryUsage } from "../../base/memory-usage.js";
 
 /**
- * The most memory in mapped files that is counted, which is about the size of Node.js itself. Anything beyond it is
- * LMDB's file, whose pages the system can drop.
+ * Of the node's resident pages of memory-mapped files, only this much counts as its memory use. That is about the size
+ * of Node.js itself. Anything beyond it is taken to be LMDB's file, whose pages the system can drop.
  */
 const FILES_KIB_MAX = 64 * 1024;
 /** The memory that Node.js takes in addition to its heap and its buffers. */
 const NODE_BYTES = 96 * 1024 * 1024;
 
 /**
- * The resident memory of this process or of a worker, in bytes. A worker's mapped files do not count, because they are
- * the pages of Node.js that it shares with its node. Undefined if the system has no `/proc`, or the process has ended.
+ * The resident memory of this process or of one of its worker processes, in bytes. This process's mapped files count
+ * only up to `FILES_KIB_MAX`. A worker's mapped files do not count, because they are the pages of Node.js that it
+ * shares with its node. Undefined if the system has no `/proc`, or the process has ended.
  */
 export function residentBytesOf(pid: number | "self"): number | undefined {
   try {

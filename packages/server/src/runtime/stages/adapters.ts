@@ -10,7 +10,10 @@ export interface Adapters extends Data, DataWatch, Meters, Peers, Computing, Htt
   readonly linkTransport: LinkTransport;
 }
 
-/** The order of these stages is the reverse of the order of shutdown: the HTTP server closes first, and the store last. */
+/**
+ * Opens what the core needs, such as the store and the network, without binding a port. The order of these stages is
+ * the reverse of the order of shutdown: the HTTP server closes first, and the store last.
+ */
 export async function openAdapters(startup: Startup): Promise<Adapters> {
   const data = await openData(startup);
   const meters = createMeters(startup, data);

@@ -43,15 +43,16 @@ export async function beginServing(
 }
 
 /**
- * How long a start waits until the node is ready. A node with an existing data directory first asks the other members
- * whether the directory is an outdated copy, and they may be unreachable.
+ * The longest that a start waits for the node to become ready, before it goes on without that. A node with an existing
+ * data directory first asks the other members whether the directory is an outdated copy, and they may be unreachable.
  */
 const READY_WAIT_MS = 500;
 const POLL_MS = 5;
 
 /**
- * Resolves when the node is ready, or after {@link READY_WAIT_MS}. In the second case the node serves what it can. The other
- * members refuse an outdated copy of a data directory within one round trip, so such a start fails instead of reporting `ready`.
+ * Resolves when the node is ready, or after {@link READY_WAIT_MS}. In the second case the node serves what it can. The
+ * wait gives reachable members the time to refuse a data directory that is an outdated copy, which takes one round
+ * trip. Such a start then fails, and is not first reported as a success.
  */
 async function readyOrLate(node: Node): Promise<void> {
   const endMs = systemClock.monotonicMs() + READY_WAIT_MS;

@@ -17,9 +17,15 @@ export interface Computing {
   readonly workers: Workers;
   readonly keptMerges: KeptMerges;
   readonly gauge: Gauge;
-  /** Undefined with LMDB, whose keys take no memory. */
+  /**
+   * Makes the node refuse new keys while its memory is full. Undefined with LMDB, which keeps no index of the keys in
+   * memory.
+   */
   readonly keyRoom: KeyAdmission | undefined;
-  /** The primitives for the core and the APIs. They pass large computations to the workers. */
+  /**
+   * The functions that the core and the APIs get from their host, such as hashes and text codecs. These also pass large
+   * merges and patches to the worker processes.
+   */
   readonly primitives: Primitives;
 }
 

@@ -77,7 +77,8 @@ export async function startCore(startup: Startup, adapters: Adapters): Promise<C
     onNode: (node, begin) => {
       catalog.follow(node.tableBuckets, log);
       if (scratch === undefined) linkTransport.serve(node.links);
-      // A cluster backup asks all members for a snapshot at once. Without HTTP, it could not download this member's.
+      // A cluster backup asks all members to take a snapshot at one moment, and then downloads each over HTTP. So a
+      // member that serves no HTTP takes none.
       if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
       composed.send({ node, begin });
     },

@@ -52,7 +52,8 @@ export async function openData(startup: Startup): Promise<Data> {
 
   const snapshotOfLog = (): LogSnapshot => store.snapshot?.() as LogSnapshot;
   const truncations = (): number => store.truncations?.() ?? 0;
-  // This deletes the snapshots of an earlier process. It comes before the store, which may need their disk space to open.
+  // This deletes the backup snapshots that an earlier process has left. It runs before the store is opened, which may
+  // need their disk space.
   const snapshots =
     config.engine === "log" ? await FolderSnapshots.open(folder.path, snapshotOfLog, truncations) : undefined;
   const store = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
@@ -68,7 +69,10 @@ export interface DataWatch {
   /** The size of the file system that holds the data directory. Undefined if the system does not report it. */
   readonly diskBytes: number | undefined;
   readonly usage: ReturnType<typeof watchUsage>["now"];
-  /** Reports an error of the core through `Startup.fatal`, with the cause that the operator can fix. */
+  /**
+   * Reports through `Startup.fatal` that the core cannot continue. If the data directory is gone or a permission is
+   * missing, the error names that as the cause, so that the operator can fix it.
+   */
   readonly onFatal: StartOptions["onFatal"];
 }
 

@@ -102,8 +102,9 @@ export function createHttp(startup: Startup, { metrics }: Meters, { tcpOptions }
   });
   const webClients = new WebClients(tcpOptions, server.context);
   if (config.http !== undefined) addWebSocketMetrics(metrics.registry, () => webClients.stats);
-  // The server first lets its running requests finish, which need the node. The node stops after them, and before the
-  // WebSockets close, as it does before the peer port closes (I1043).
+  // The order of the shutdown (I1043): the HTTP server first lets its running requests finish, which need the node.
+  // Then the node stops. The clients' WebSockets close only after that, like the peer port, so that the node's last
+  // responses can still be sent.
   shutdown.resources.defer(() =>
     server.close(async () => {
       await called((done) => (late.node === undefined ? done() : late.node.stop(done)));

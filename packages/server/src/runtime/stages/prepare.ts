@@ -22,7 +22,10 @@ export interface Startup {
   readonly openStorage: OpenStorage;
   /** The node's TLS certificates. Undefined if it runs without TLS. */
   readonly certificates: Certificates | undefined;
-  /** Hashes, text codecs and validators. They run in this process; `Computing` adds the worker processes. */
+  /**
+   * The hashes, text codecs and validators that the core gets from its host. These all run in this process. A later
+   * stage (`Computing`) makes a version that passes large computations to worker processes.
+   */
   readonly primitives: Primitives;
   /** Resolves with the first error after which the node cannot continue. */
   readonly fatal: Signal<Error>;
@@ -34,7 +37,10 @@ export interface Startup {
  * starter. So an early stage reads these fields only in callbacks, and a later stage sets them.
  */
 export class Late {
-  /** The core's starter. It is set before any port is bound, so every callback of the network finds it. */
+  /**
+   * The core's `Starter`, which runs the startup sequence and receives the network's events. It is set before any port
+   * is bound, so every callback of the network finds it.
+   */
   starter!: Starter;
   /**
    * The running node. It is set once the starter has bootstrapped or joined a cluster, or has loaded its membership

@@ -15,8 +15,8 @@ import { inboxComputations, QUESTIONS, RACED_EDITS, READING, VIEW } from "../../
 import { rememberingRepeats } from "./repeats.js";
 
 /**
- * The computations that are part of a write. Their key takes no other write while one runs, so worker.ts keeps them
- * apart from other work.
+ * The computations that are part of a write. Other writes of the same key wait while one runs. So they get a worker
+ * process of their own if there is memory for two, and do not queue behind other computations.
  */
 export const writeComputations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,

@@ -10,8 +10,9 @@ export interface Order {
 }
 
 /**
- * A message from a worker: first its release, and then the outcome of each computation, or a bug in one. The release
- * differs from the node's if the package was replaced while the node ran.
+ * A message from a worker process to its node. The first has the worker's version of Kvorum, which differs from the
+ * node's if the package was replaced while the node ran. Later ones have the outcome of a computation, or an unexpected
+ * exception in one (`mistake`).
  */
 export type Report =
   | { readonly version: string }

@@ -9,9 +9,15 @@ import type { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
 
 type Applying = typeof APPLY_WRITE;
 
-/** The share of the worker's heap limit that the cached results may take. */
+/**
+ * The share of a worker process's heap limit that may hold cached results of writes to DynamoDB items, which spare a
+ * retried transaction from computing them again.
+ */
 const KEPT_SHARE = 1 / 4;
-/** The most cached results, which is enough for the items of a few transactions. */
+/**
+ * The most results of writes to DynamoDB items that a worker process caches for retries. That is enough for the items
+ * of a few transactions.
+ */
 const KEPT_MAX = 256;
 
 export function rememberingRepeats(applying: Applying): Applying {

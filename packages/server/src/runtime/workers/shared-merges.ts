@@ -29,7 +29,8 @@ export function sharingMerges(offload: Offload, kept: KeptMerges): Offload {
   function start(digest: string, computation: Computation<unknown, unknown>, input: MergeInput): Running {
     const readers = new Set<Reader>();
     const cancel = offload(computation, input, (outcome) => {
-      // If all readers have given up, another merge may run under this digest by now.
+      // Remove the entry only if it is still ours. If all readers of this merge had cancelled, a new merge of the same
+      // state may have taken its place.
       if (running.get(digest) === merge) running.delete(digest);
       const result = new KeptMerge(outcome, input);
       // A failure is not cached: it may be due to the worker's load, so the next reader tries again.
@@ -66,8 +67,8 @@ export function sharingMerges(offload: Offload, kept: KeptMerges): Offload {
 }
 
 /**
- * Gives a reader its own copy of the result. The copy is made only when that reader's callback runs, so that the copies
- * for many readers are not all in memory at once.
+ * Gives one of the requests that share a merge its own copy of the result. The copy is made only when that reader's
+ * callback runs, so that the copies for many readers are not all in memory at once.
  */
 function answer({ input, done }: Reader, result: KeptMerge): void {
   setImmediate(() => done(result.copyFor(input) as Outcome<unknown>));

@@ -31,13 +31,13 @@ interface Task {
 }
 
 /**
- * How long a cancelled computation may keep running before its process is killed. Starting a new process costs time
- * too.
+ * How long a cancelled computation may keep running before its worker process is killed. It is not killed at once,
+ * because the computation may end sooner than a new process would start.
  */
 const GRACE_MS = 1_000;
 /**
- * The most bytes that one task counts for in the queue. A computation's weight estimates its work, and for many
- * siblings that is far more than their memory.
+ * The most bytes that one computation counts for against the memory limit of a worker's queue. It counts with its
+ * weight, but that estimates its work, which for many siblings is far more than the size of its input.
  */
 const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
 /**
@@ -58,7 +58,7 @@ export interface Workers {
    * The current resident memory of the worker processes. Without `/proc`, it is the value after their last computation.
    */
   residentBytes(): number;
-  /** Ends the processes that have no work. */
+  /** Ends the worker processes that have no work, to free their memory. */
   endIdle(): void;
   /** Ends the processes, and fails all computations that are running or queued. Later work starts a new process. */
   endAll(): void;
@@ -66,9 +66,10 @@ export interface Workers {
 }
 
 /**
- * Creates up to two worker processes. A patch or an update blocks further writes of its key, so it should not queue
- * behind other work, such as rendering a large conflict. The second process therefore starts when both kinds of work
- * meet, provided that the node has the memory for two full ones.
+ * Creates the pool of up to two child processes that run large computations. A patch or an update blocks further writes
+ * of its key, so it should not queue behind other work, such as rendering a large conflict. The second process
+ * therefore starts when a write's computation and another kind are pending at once, provided that the node has the
+ * memory for two processes at their heap limits.
  */
 export function createWorkers(options: WorkerOptions): Workers {
   const both = [new Worker(options), new Worker(options)] as const;
@@ -95,8 +96,10 @@ function kindOf(computation: Task["computation"]): "writes" | "others" {
 }
 
 /**
- * Whether the memory gauge may refuse this computation. That applies to patches and updates, because a small patch of a
- * large document shows its cost only here. The others belong to a read or a write that was admitted already.
+ * Whether this computation may be refused when the node is short of memory. That applies to those that compute a write,
+ * such as a patch, because a small patch of a large document shows its cost only here. It does not apply to those of a
+ * read, which was admitted already, nor to those that only describe a write, such as its change record: refusing one
+ * would not stop the write.
  */
 function isRefusable(computation: Task["computation"]): boolean {
   return kindOf(computation) === "writes" && !recordComputations.includes(computation);
@@ -110,7 +113,10 @@ class Worker {
   #child: ChildProcess | undefined;
   #isReady = false;
   #isClosed = false;
-  /** If a worker process fails to start, computations run on the main thread until this time. */
+  /**
+   * After a worker process has failed to start, no other is started before this time on the monotonic clock. Until
+   * then, computations run on the node's main thread.
+   */
   #startsFromMs = -Infinity;
   #cancelTimer = (): void => {};
 
@@ -159,7 +165,7 @@ class Worker {
     this.giveUp(GIVEN_UP);
   }
 
-  /** Ends the process, and completes its running task and all queued ones with this outcome. */
+  /** Kills the worker process, and completes its running task and all queued ones with this outcome. */
   giveUp(outcome: Outcome<never>): void {
     for (const task of this.#waiting) answer(task, outcome);
     this.#waiting.clear();
@@ -241,7 +247,7 @@ class Worker {
     return fail("too-large", `the ${this.#running?.computation.name} needs more than ${limit} for this key; ${advice}`);
   }
 
-  /** Ends the process, and completes its running task with this outcome. */
+  /** Kills the worker process, and completes its running task with this outcome. Queued tasks get a new process. */
   #end(outcome: Outcome<never>): void {
     if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
     this.#child = undefined;

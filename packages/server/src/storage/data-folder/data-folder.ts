@@ -27,10 +27,14 @@ export interface DataFolder {
   /** The folder for the storage engine's files. */
   readonly storagePath: string;
   /**
-   * The format that the folder had when it was locked. It may be an earlier one, which `openMigrated` then migrates.
+   * The version of the on-disk format that the folder had when it was locked. If it is that of an earlier release,
+   * `openMigrated` migrates the folder to the current one.
    */
   readonly format: number;
-  /** Set if the lock may not keep out other machines that share the folder. The operator should then be warned. */
+  /**
+   * A warning for the operator, if the folder is on a file system whose locks other machines may not see, so that a
+   * second node could open it.
+   */
   readonly warning: string | undefined;
   /** Releases the lock. The storage must be closed before. */
   release(): Promise<void>;
@@ -38,8 +42,8 @@ export interface DataFolder {
 
 /**
  * Opens and locks the folder, and creates it if it does not exist. Rejects with a {@link DataFolderError} if another
- * process uses the folder, if it contains other files than Kvorum's, if its format or engine does not match, or if
- * this process may not write to it. The folder is not changed in these cases.
+ * process uses the folder, if it contains other files than Kvorum's, if its format or engine does not match, or if this
+ * process may not write to it. The data in an existing folder is not changed in these cases.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<DataFolder> {
   refuseWindows();
@@ -59,7 +63,8 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
       // one.
       const denied = await deniedIn(storagePath);
       if (denied !== undefined) throw denied;
-      // Earlier releases, when run as root, have left files that belong to root. They are given to the folder's owner.
+      // Earlier releases, when run as root, have left files that the service's user cannot open. If this process runs
+      // as root, it gives them to the folder's owner.
       keepOwner(storagePath);
       return { path: folder, storagePath, format, warning, release };
     } catch (error) {

@@ -14,8 +14,8 @@ const causes: Readonly<Record<string, string>> = {
 };
 
 /**
- * The names of the storage engines' files. Only these are checked, so that an operator's own files in the same folder
- * cannot keep the node from starting.
+ * Matches the names of the storage engines' files. Only their permissions are checked at a start, so that an operator's
+ * own files in the same folder cannot keep the node from starting.
  */
 const ENGINE_FILE = /^([A-Z]+|\d+\.(log|idx|run)|[a-z]+\.mdb)(\.tmp)?$/;
 

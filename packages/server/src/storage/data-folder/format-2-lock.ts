@@ -9,8 +9,9 @@ import { DataFolderError } from "./errors.js";
 
 const LOCK_FILE = /^LOCK\.(?:\d+|tmp-[0-9a-f]+)$/;
 /**
- * The content of a lock file. `started` tells the process from a later one with the same ID: it is the kernel's boot ID
- * and the process's start time in clock ticks. It is empty on systems without /proc.
+ * The content of the lock file that the first release writes into a data folder (format 2), which names the process
+ * that uses it. `started` distinguishes that process from a later one with the same process ID: it is the kernel's boot
+ * ID and the process's start time in clock ticks. It is empty on systems without /proc.
  */
 const holder = z.object({ pid: z.int().min(1), started: z.string() });
 
@@ -48,8 +49,8 @@ async function isRunning({ pid, started }: z.infer<typeof holder>): Promise<bool
     const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return state !== "Z" && (started === "" || started === `${boot.trim()} ${fields[18]}`);
   } catch {
-    // Without /proc, the ID may belong to another process by now. It counts as running anyway, because two writers
-    // would be worse than a refused start.
+    // If /proc cannot be read, we cannot rule out that the process ID belongs to another process by now. The lock's
+    // holder counts as running anyway, because two writers in one folder would be worse than a refused start.
     return true;
   }
 }

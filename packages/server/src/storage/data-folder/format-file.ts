@@ -21,7 +21,10 @@ export function isFormatLeftover(name: string): boolean {
   return name.startsWith(TEMPORARY);
 }
 
-/** The format that this version reads and writes. */
+/**
+ * The version of a data folder's on-disk format that this release writes. Folders of earlier formats are migrated to
+ * it.
+ */
 export const FORMAT = 8;
 export const FORMAT_OF_RELEASE_02 = 4;
 export const FORMAT_OF_RELEASE_03 = 5;
@@ -30,14 +33,18 @@ export const FORMAT_OF_RELEASE_04 = 6;
 const OLDEST = 2;
 
 /**
- * Whether a folder's records must be rewritten in a migration. Only format 2 needs that: formats 4 to 8 only add to
- * format 3.
+ * Whether a folder's records must be rewritten in a migration. Only format 2 needs that: the records of format 3 and
+ * later are still valid, because later formats only add to it.
  */
 export function needsConversion(format: number): boolean {
   return format === OLDEST;
 }
 
-/** Added to the format of a folder while it is migrated, so that earlier releases refuse it and ask for a newer one. */
+/**
+ * While a data folder is migrated, its FORMAT file states its old format number plus this. Earlier releases take that
+ * for a future format, and so refuse the half-migrated folder. This release subtracts it again, and continues the
+ * migration.
+ */
 const MIGRATING = 1_000;
 
 const formatNumber = z
@@ -56,8 +63,8 @@ export interface Format {
 }
 
 /**
- * Returns undefined if the file does not exist. Throws a {@link DataFolderError} if it is damaged, or if its format is
- * older or newer than this version can read.
+ * Reads the data folder's FORMAT file. Returns undefined if it does not exist. Throws a {@link DataFolderError} if it
+ * is damaged, or if its format is older or newer than this version can read.
  */
 export async function readFormat(folder: string): Promise<Format | undefined> {
   let text: string;
@@ -68,7 +75,8 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
     throw deniedBy(error, folder) ?? error;
   }
   const json = parseJson(text);
-  // Only the version is checked first, because a newer format may have changed all other fields.
+  // Check the format number before the rest of the file, because a newer format may have changed the other fields, and
+  // must not be reported as damage.
   const any = anyFormat.safeParse(json);
   if (any.success && any.data.format > FORMAT) {
     const { format, createdBy } = any.data;
@@ -116,8 +124,8 @@ function formatLost(folder: string, how: "damaged" | "missing"): DataFolderError
 }
 
 /**
- * Creates the file in one step, so that it is never incomplete. An existing file is not replaced, because the folder's
- * lock is on that file (lock.ts).
+ * Creates the data folder's FORMAT file atomically, so that it is never incomplete. An existing one is not replaced,
+ * because the folder's lock is a kernel lock on that file (lock.ts), and would not apply to a replacement.
  */
 export async function createFormat(folder: string, format: Omit<Format, "format">): Promise<void> {
   const temporary = join(folder, `${TEMPORARY}-${randomBytes(8).toString("hex")}`);
@@ -148,8 +156,9 @@ export async function markMigrated(folder: string): Promise<void> {
 }
 
 /**
- * Changes the file in place, because the lock is on it. Each step leaves valid JSON, also after a power cut: the length
- * only changes by white space at the end, and the text is written at once, within one sector of the disk.
+ * Rewrites the FORMAT file in place. It cannot be replaced by a rename, because the data folder's kernel lock is on
+ * this file. Each step leaves valid JSON, also after a power cut: the length only changes by white space at the end,
+ * and the text is written at once, within one sector of the disk.
  */
 async function rewriteFormat(folder: string, format: number, createdBy: string): Promise<void> {
   const text = `${JSON.stringify({ format, engine: (await readFormat(folder))?.engine, createdBy })}\n`;

@@ -14,8 +14,8 @@ export interface FolderWatch {
 }
 
 /**
- * Checks the data folder once a second, and calls `onGone` once if it is gone. Writes notice that by themselves, but a
- * node may get none.
+ * Checks once a second whether the data folder was deleted, moved or replaced, and calls `onGone` once if so. A write
+ * would notice that too, but an idle node may not write for a long time.
  */
 export function watchFolder(
   { path, storagePath }: { readonly path: string; readonly storagePath: string },

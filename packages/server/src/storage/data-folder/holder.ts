@@ -24,7 +24,10 @@ export async function writeHolder(folder: string): Promise<void> {
   keepOwner(join(folder, HOLDER_FILE));
 }
 
-/** Describes the process, as the end of the sentence "in use by …". */
+/**
+ * Names the process that has locked the data folder, from the folder's PID file. The text follows the words "in use by"
+ * in an error message.
+ */
 export async function holderOf(folder: string): Promise<string> {
   const own = await thisProcess();
   let other: Holder;
@@ -34,7 +37,8 @@ export async function holderOf(folder: string): Promise<string> {
     return "another process";
   }
   const where = other.host === own.host ? "" : ` on ${other.host.replaceAll(/[^\w.-]/g, "?")}`;
-  // In another container the same process id belongs to a different process or to none.
+  // `processes` identifies a PID namespace. The message says if the holder's differs from ours, because here its
+  // process id belongs to a different process or to none.
   const isInContainer = other.processes !== own.processes;
   return `process ${other.pid}${isInContainer ? " of another container" : ""}${where}`;
 }

@@ -35,7 +35,10 @@ const OPEN_LOCKED: Readonly<Partial<Record<NodeJS.Platform, number>>> = {
 };
 
 const FLOCK = "flock";
-/** The file's descriptor in the program flock: the first one after stdin, stdout and stderr. */
+/**
+ * A file is locked by running the program flock(1), which inherits the open file. This is the file's descriptor in that
+ * child process: the first after stdin, stdout and stderr.
+ */
 const INHERITED = 3;
 const HELD = 1;
 
@@ -66,7 +69,10 @@ export async function lockFile(path: string, create = false): Promise<Unlock | u
   return undefined;
 }
 
-/** Closes the descriptor only once: after that, its number may belong to another file. */
+/**
+ * Returns a function that releases the lock by closing the descriptor. It closes only once, because after that its
+ * number may belong to another file.
+ */
 function closing(descriptor: number): Unlock {
   let closed: Promise<void> | undefined;
   return () => (closed ??= closeFile(descriptor));

@@ -11,7 +11,10 @@ import { PRIVATE_FILE } from "./private.js";
 
 const LEFT_FILE = "LEFT";
 
-/** Writes the marker file. Never rejects, because the member has left whether or not that succeeds. */
+/**
+ * Writes the file LEFT, which tells scripts that this member has left its cluster, and that its data folder may be
+ * deleted. Never rejects, because the member has left whether or not that succeeds.
+ */
 export async function markLeft(data: string, log: Log): Promise<void> {
   try {
     await writeFile(join(data, LEFT_FILE), "", PRIVATE_FILE);

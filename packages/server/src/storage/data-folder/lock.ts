@@ -10,7 +10,10 @@ import { HOLDER_FILE, holderOf, writeHolder } from "./holder.js";
 import { lockFile, type Unlock } from "./kernel-lock.js";
 import { hasMoved, pin } from "./pinned.js";
 
-/** The file FORMAT must exist. Rejects with a {@link DataFolderError} if another process uses the folder. */
+/**
+ * Locks a data folder for this process, and returns the function that unlocks it. The lock is on the file FORMAT, which
+ * must exist. Rejects with a {@link DataFolderError} if another process uses the folder.
+ */
 export async function lockFolder(folder: string): Promise<Unlock> {
   const unlock = await lockFile(join(folder, FORMAT_FILE));
   if (unlock === undefined) {
@@ -21,8 +24,8 @@ export async function lockFolder(folder: string): Promise<Unlock> {
   const pinned = pin(folder);
   let isReleased = false;
   return async () => {
-    // On a second call, or if the folder was swapped, another process may already use the folder: its PID file must not
-    // be deleted.
+    // Delete the PID file, which names the lock's holder, only if it is still ours. On a second call, or if the path
+    // now leads to a different folder, it may be that of another process.
     const isFirst = !isReleased;
     isReleased = true;
     if (isFirst && !(await hasMoved(pinned))) await rm(join(folder, HOLDER_FILE), { force: true });

@@ -15,8 +15,8 @@ export const ADMIN_TOKEN_FILE = "admin-token";
 const KEY = /^[0-9a-f]{64}$|^[0-9a-f]{32}$/;
 
 /**
- * Reads the cluster's member key. Undefined if the node has not joined a cluster yet, or if its folder is from a
- * release without such keys.
+ * Reads the member key: the secret that all members of a cluster share, and with which they authenticate each other.
+ * Undefined if the node has not joined a cluster yet, or if its folder is from a release without such keys.
  */
 export async function readMemberKey(folder: string): Promise<Uint8Array | undefined> {
   const path = join(folder, MEMBER_KEY_FILE);
@@ -41,8 +41,8 @@ export async function writeSecret(folder: string, name: string, text: string): P
   const temporary = join(folder, `${name}.tmp`);
   const file = await open(temporary, "w", PRIVATE_FILE.mode);
   try {
-    // The new file gets the owner of the one that it replaces, rather than the folder's. An operator may have given
-    // just this file, such as a TLS key, to the service's user.
+    // When this runs as root, the new file gets the owner of the one that it replaces, rather than the folder's. An
+    // operator may have given just this file, such as a TLS key, to the service's user.
     keepOwner(temporary, otherOwnerOf(join(folder, name)));
     await file.writeFile(`${text}\n`);
     await file.sync();

@@ -26,7 +26,8 @@ const LOCAL_LOCKS: readonly { readonly type: RegExp; readonly options: readonly 
 ];
 
 /**
- * Refuses a folder that two machines could use at the same time. Returns a warning if this is possible but not certain.
+ * Refuses a data folder whose mount options make locks local to each machine, so that two machines could use it at the
+ * same time. Returns a warning for a file system, such as FUSE, where that cannot be ruled out.
  * @throws DataFolderError
  */
 export async function judgeMount(folder: string): Promise<string | undefined> {

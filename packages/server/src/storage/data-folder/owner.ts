@@ -11,20 +11,25 @@ import { PRIVATE_FOLDER } from "./private.js";
 export type Owner = Pick<Stats, "uid" | "gid">;
 
 /**
- * The sticky bit. It marks shared folders such as /tmp, whose owner must not get the files that others create there.
+ * The sticky bit of a file mode, which marks shared folders such as /tmp. Running as root, Kvorum gives the files that
+ * it creates to the owner of their folder, but not in such a folder.
  */
 const STICKY = 0o1000;
 
 /**
- * The user who should own the files that this process creates in `folder`; undefined if their owner need not change.
+ * If this process runs as root in another user's `folder`: that user, who should get the files that it creates there,
+ * so that a node under that user can open them. Otherwise undefined.
  */
 export function ownerFor(folder: string): Owner | undefined {
-  // The owner of FORMAT comes first. If the data folder is the top of a volume, it often belongs to root, while its
-  // files belong to the service's user.
+  // The owner of the file FORMAT is preferred to that of the folder. If the data folder is the top of a volume, it
+  // often belongs to root, while its files belong to the service's user.
   return otherOwnerOf(join(folder, "FORMAT")) ?? otherOwnerOf(folder);
 }
 
-/** The owner of `path`, if this process runs as root and the path belongs to another user. Otherwise undefined. */
+/**
+ * The owner of `path`, if this process runs as root and the path belongs to another user. Otherwise undefined, and also
+ * for a shared folder with the sticky bit, such as /tmp.
+ */
 export function otherOwnerOf(path: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined;
   try {
@@ -35,7 +40,11 @@ export function otherOwnerOf(path: string): Owner | undefined {
   }
 }
 
-/** Changes the owner of a file that Kvorum has created, or of such a folder and all its contents, to `owner`. */
+/**
+ * Changes the owner of a file that Kvorum has created, or of such a folder and all its contents, to `owner`. By
+ * default, that is done only by root in another user's folder, so that a command under `sudo` leaves no files that this
+ * user cannot open. Links are skipped, and errors are ignored.
+ */
 export function keepOwner(path: string, owner = ownerFor(dirname(path))): void {
   if (owner === undefined) return;
   try {
@@ -51,8 +60,8 @@ export function keepOwner(path: string, owner = ownerFor(dirname(path))): void {
 }
 
 /**
- * Creates a private folder and its missing parents. mkdir's own option `recursive` is not used, because it never ends
- * on file systems such as /proc, which answer ENOENT when a folder cannot be created.
+ * Creates a folder that only its owner may access, and its missing parents. mkdir's own option `recursive` is not used,
+ * because it loops forever on file systems such as /proc, which answer ENOENT when a folder cannot be created.
  */
 export async function makePrivateFolder(path: string, owner?: Owner): Promise<void> {
   const make = async (): Promise<void> => {

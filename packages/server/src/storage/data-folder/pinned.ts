@@ -6,8 +6,9 @@
 import { stat, statSync, type BigIntStats } from "node:fs";
 
 /**
- * A path, with the device and inode numbers that it had when it was opened. The file system does not reuse them while a
- * file in the folder is open, so they identify it.
+ * A path, with the device and inode numbers that it had when it was opened. Comparing them later shows whether the path
+ * still leads to the same folder or file. The file system does not reuse these numbers while that file, or a file in
+ * that folder, is open.
  */
 export interface Pinned {
   readonly path: string;
@@ -15,12 +16,15 @@ export interface Pinned {
   readonly ino: bigint;
 }
 
-/** The error codes which say that a path does not exist. Others, such as that of a failing disk, leave that open. */
+/**
+ * The error codes which say that a path does not exist. After other errors, such as that of a failing disk, it is
+ * unknown whether the path exists.
+ */
 export const NO_SUCH_PATH: readonly (string | undefined)[] = ["ENOENT", "ENOTDIR", "ELOOP"];
 
 /**
- * Records which folder or file `path` leads to now. Undefined if it cannot be examined: opening its files then fails
- * too, with a better message.
+ * Records which folder or file `path` leads to now, so that a later move or replacement can be detected. Undefined if
+ * `stat` fails. That is not reported here, because opening the files will fail too, with a better message.
  */
 export function pin(path: string): Pinned | undefined {
   try {

@@ -12,8 +12,8 @@ const FILE = "restored-tokens";
 
 export interface TokenRevocation {
   /**
-   * The time of the restore, in milliseconds since the epoch. Only older tokens are revoked, because another node of
-   * the restored cluster may already have created new ones.
+   * The time of the restore, in milliseconds since the epoch. The first start after a restore revokes only tokens that
+   * were created up to this time, because another node of the restored cluster may already have created new ones.
    */
   readonly createdBeforeMs: number;
   /** The IDs of the tokens that stay valid. */
@@ -25,8 +25,8 @@ export function orderRevocation(folder: string, kept: readonly string[]): Promis
 }
 
 /**
- * If a restore has left its file in this data folder, calls `revoke` with the content, and then deletes the file.
- * Returns whether there was one.
+ * A restore leaves a file in the data folder that says which of the backup's access tokens to revoke. If that file
+ * exists, this calls `revoke` with its content, and then deletes the file. Returns whether there was one.
  */
 export async function followRevocation(
   folder: string,

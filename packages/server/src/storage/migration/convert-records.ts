@@ -34,7 +34,8 @@ export interface ConvertOptions {
 const BATCH_BYTES = 512 * 1024;
 const FULL_PAUSE_MS = 100;
 /**
- * The conversion gives up on a full disk after this many attempts in a row during which compaction has freed no space.
+ * When the disk is full, the migration of records retries its write after short pauses, while the log's compaction
+ * frees space. It gives up after this many attempts in a row during which the log has not shrunk.
  */
 const FULL_ATTEMPTS = 20;
 
@@ -81,8 +82,8 @@ export async function convertRecords(
 }
 
 /**
- * Writes one batch. If the disk is full, it waits for the log's compaction to reclaim the space of the replaced
- * records, and tries again.
+ * Writes one batch. If the disk is full and the engine is the log, it waits for compaction to reclaim the space of the
+ * replaced records, and tries again, as long as the log keeps shrinking.
  */
 async function written(
   { storage, stats }: OpenedStorage,

@@ -34,16 +34,17 @@ export async function openMigrated(
   if (format === FORMAT) return await openStorage(storagePath, primitives, log);
   const isConverted = needsConversion(format);
   if (isConverted) log("info", "migrating the data directory", { folder: path, from: format, to: FORMAT });
-  // The folder is marked before anything is written, so that the earlier release refuses to open it. That release would
-  // mistake records of the new format for damage.
+  // The FORMAT file is marked as migrating before anything is written, so that the earlier release refuses to open it.
+  // That release would mistake records of the new format for damage.
   await markMigrating(path, format);
-  // The first release may be starting on this folder at the same time. It takes its lock and then reads FORMAT, so
-  // either this check finds its lock, or it will see the mark and refuse the folder.
+  // The first release, which ignores our kernel lock, may be starting on this folder at the same time. It writes a lock
+  // file of its own and then reads FORMAT. So either this check finds that file, or that release sees that FORMAT is
+  // marked as migrating, and refuses the folder.
   if (isConverted) await refuseFormat2Holder(path);
   const opened = await openStorage(storagePath, primitives, log);
   try {
-    // Folders newer than release 0.4 skip `noteUpgrade`. They may already have its note, whose time must not be
-    // overwritten.
+    // `noteUpgrade` records since when concurrent edits of a value expire together. It is skipped for folders of a
+    // release after 0.4, which may already have that record, and its time must not be overwritten.
     const isNoted = format > FORMAT_OF_RELEASE_04 || (await noteUpgrade(opened, format, primitives));
     const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
     // If a step is incomplete, the folder stays marked as migrating, and the next start tries again. That is not an
@@ -69,16 +70,19 @@ export async function migrateFolder(data: string, log: Log, engine: Engine = "lo
 }
 
 /**
- * Stores a note of the time from which this node uses shared expiry, and returns whether that succeeded. Up to release
- * 0.3, each concurrent edit of a value expired on its own. Edits that had expired before the upgrade must not come back
- * now that they share the latest expiry (I1168).
+ * Stores the time from which concurrent edits of a value expire together on this node, at the latest of their expiries,
+ * and returns whether that succeeded. Up to release 0.3, each edit expired on its own, and those that had expired
+ * before the upgrade must not come back (I1168). So the time is now for such a folder, and 0 for one of release 0.4.
  */
 function noteUpgrade({ storage }: OpenedStorage, format: number, primitives: Primitives): Promise<boolean> {
   const meta = [sharedExpiryMeta(primitives, format <= FORMAT_OF_RELEASE_03 ? Date.now() : 0)];
   return new Promise((done) => storage.apply({ meta }, (error) => done(error === undefined)));
 }
 
-/** Returns whether all records are converted. */
+/**
+ * Rewrites the folder's records of format 2 in the current format, and logs the progress. Returns false if some could
+ * not be read, and so are still unconverted.
+ */
 async function convert(folder: DataFolder, opened: OpenedStorage, primitives: Primitives, log: Log): Promise<boolean> {
   const { path, storagePath } = folder;
   const beganMs = performance.now();
@@ -91,7 +95,8 @@ async function convert(folder: DataFolder, opened: OpenedStorage, primitives: Pr
   const { records, unreadable, error } = await convertRecords(opened, primitives, { onProgress });
   if (error !== undefined) throw new DataFolderError(`${path} is not completely migrated: ${problems[error]}`);
   for (const each of [path, storagePath]) await removeFormat2Locks(each);
-  // A record that could not be read this time may be readable at the next start, and must then be converted.
+  // A record that could not be read this time may be readable at the next start, and must then be converted. So the
+  // migration counts as complete only if there was none.
   if (unreadable > 0) log("warn", "the data directory is migrated, except for damaged records", { records });
   else log("info", "the data directory is migrated", { records, ms: Math.round(performance.now() - beganMs) });
   return unreadable === 0;

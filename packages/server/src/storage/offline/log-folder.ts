@@ -36,8 +36,8 @@ export async function refuseExisting(path: string): Promise<void> {
 }
 
 /**
- * The name and cluster of the member that the folder belongs to; undefined if the log does not say. It changes nothing,
- * and rejects if this process has no permission to read the log.
+ * Reads from a log's files the name and cluster of the member that they belong to. Undefined if that identity is
+ * missing or unreadable. It changes nothing, and rejects if this process has no permission to read the log.
  */
 export async function ownerOf(logFolder: string, primitives: Primitives): Promise<CopyOf | undefined> {
   const facts = await factsOf(logFolder, primitives);

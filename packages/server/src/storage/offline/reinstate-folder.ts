@@ -22,8 +22,9 @@ const problems = {
 } as const satisfies Record<StorageError | "unreadable", string>;
 
 /**
- * Returns `fine` if no member has used the folder yet. Rejects with a {@link DataFolderError} if a node uses the
- * folder, or if the folder does not say which member it belongs to.
+ * Lets the member start from this data folder even if the folder is an old copy, such as a restored snapshot. Returns
+ * `fine`, with nothing to do, if no member has used the folder yet. Rejects with a {@link DataFolderError} if a node
+ * uses the folder, or if the folder does not say which member it belongs to.
  */
 export async function reinstateFolder(data: string, log: Log = () => {}): Promise<Reinstated | "fine"> {
   const path = resolve(data);
