@@ -1,7 +1,12 @@
 /**
- * The JSON lines that `export` writes and `import` reads:
- * `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}`, `{"key","sort"?,"siblings":[…]}` with such values and their `"history"`, and `{"settings":{…}}`.
- * A value is a text, or any other JSON value, which is stored as JSON.
+ * The JSON lines that `export` writes and `import` reads. A line has one of three forms:
+ *
+ * `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}` is a key with one value. The value is a text, or any
+ * other JSON value, which is stored as JSON.
+ *
+ * `{"key","sort"?,"siblings":[…]}` is a key with several such values, each with its change record in `"history"`.
+ *
+ * `{"settings":{…}}` has the bucket's settings.
  */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange, BucketConfig, EverySetting } from "@kvorum/core";

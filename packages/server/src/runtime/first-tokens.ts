@@ -1,4 +1,7 @@
-/** Turns access control on, and creates the first tokens, because the cluster then refuses all requests without one (decision 50). */
+/**
+ * Turns access control on, and creates the first tokens, because the cluster then refuses all requests without one
+ * (decision 50).
+ */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { systemClock } from "@kvorum/client/internal";

@@ -1,4 +1,7 @@
-/** `open`, which loads the node's code only when it is called. So a program that imports `connect` from `kvorum` neither loads nor bundles it. */
+/**
+ * `open`, which loads the node's code only when it is called. So a program that imports `connect` from `kvorum` neither
+ * loads nor bundles it.
+ */
 import type { AnyResolver } from "@kvorum/client";
 import { ConfigError } from "../config/config-error.js";
 import type { EmbeddedKvorum } from "../api/embedded/embedded.js";

@@ -15,8 +15,8 @@ import { Shutdown } from "./stages/shutdown.js";
 import { setUpTokens } from "./stages/tokens.js";
 
 /**
- * Starts a node. Rejects with a `ConfigError`, a `DataFolderError` or a `StorageError` for problems that an operator can
- * solve. A start that fails closes everything that it had opened.
+ * Starts a node. Rejects with a `ConfigError`, a `DataFolderError` or a `StorageError` for problems that an operator
+ * can solve. A start that fails closes everything that it had opened.
  */
 export async function runNode(config: RunConfig, log: Log = () => {}): Promise<NodeInProcess> {
   const shutdown = new Shutdown();

@@ -1,4 +1,6 @@
-/** Turns DynamoDB's items into plain JSON. Numbers keep their digits, sets become lists, and binary values stay base64. */
+/**
+ * Turns DynamoDB's items into plain JSON. Numbers keep their digits, sets become lists, and binary values stay base64.
+ */
 import { isObject } from "./json-parts.js";
 
 type Fields = Readonly<Record<string, unknown>>;

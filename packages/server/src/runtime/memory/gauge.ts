@@ -1,7 +1,7 @@
 /**
- * Measures the real memory of a node and its workers against its limit (decision 105, I1570). Near the limit it frees
- * what it can, and admits fewer and fewer large requests. If what remains is still too much, the memory is full, and the
- * node refuses new keys (decision 116, I2520).
+ * Measures the real memory of a node and its worker processes against the limit of its container or machine (decision
+ * 105, I1570). Near the limit it frees what it can, and admits fewer and fewer large requests. If what remains is still
+ * too much, the memory is full, and the node refuses new keys (decision 116, I2520).
  */
 import { limits, type Clock, type Log, type MemoryGauge, type RealMemory } from "@kvorum/core";
 import { Fullness, type KeyAdmission } from "./key-admission.js";

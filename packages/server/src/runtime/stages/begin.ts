@@ -1,4 +1,6 @@
-/** The last stage of a start: the node advertises its addresses, begins its background work, and reports that it runs. */
+/**
+ * The last stage of a start: the node advertises its addresses, begins its background work, and reports that it runs.
+ */
 import { systemClock, wakeAfter } from "@kvorum/client/internal";
 import type { Node } from "@kvorum/core";
 import { version } from "../../base/version.js";

@@ -1,4 +1,7 @@
-/** The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory with the node's. */
+/**
+ * The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory
+ * with the node's.
+ */
 import { systemClock } from "@kvorum/client/internal";
 import { KeptMerges, type Primitives } from "@kvorum/core";
 import { availableMemory } from "../../config/memory.js";

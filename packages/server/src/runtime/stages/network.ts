@@ -1,4 +1,6 @@
-/** The stages that create the node's network: TCP for members and clients, the transport of links, and the HTTP server. */
+/**
+ * The stages that create the node's network: TCP for members and clients, the transport of links, and the HTTP server.
+ */
 import { systemClock } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core";
 import { WebClients } from "../../api/websocket/web-clients.js";

@@ -4,7 +4,9 @@
 export class Shutdown {
   /** Timers and watches. They end first and all at once, so that no new work begins while the node closes. */
   readonly background = new DisposableStack();
-  /** Listeners, child processes, files and locks. They close one after the other, in the reverse order of their opening. */
+  /**
+   * Listeners, child processes, files and locks. They close one after the other, in the reverse order of their opening.
+   */
   readonly resources = new AsyncDisposableStack();
   #closing: Promise<void> | undefined;
 

@@ -4,7 +4,9 @@ import type { Adapters } from "./adapters.js";
 import type { Core } from "./core.js";
 import type { Startup } from "./prepare.js";
 
-/** Revokes the tokens of a backup that was just restored, and creates the first tokens if the cluster requires tokens. */
+/**
+ * Revokes the tokens of a backup that was just restored, and creates the first tokens if the cluster requires tokens.
+ */
 export async function setUpTokens(
   { config, log }: Startup,
   { folder, primitives }: Adapters,
