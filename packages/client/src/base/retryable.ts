@@ -64,9 +64,9 @@ export function isTemporary(error: unknown): error is KvorumError {
 
 /**
  * Whether a long-running call, such as `live`, `watch` or `subscribe`, may keep retrying after an error, instead of
- * ending (I1255). Such calls retry during outages, and after `unauthorized` if the client has a token function, which
- * the program has given it to fetch new tokens. `forbidden` and `bad-value` are retried only if the call has worked
- * before (`hasWorked`), because on the first attempt they indicate a mistake in the program. `forbidden` is also
+ * ending (I1255). Such calls retry during outages, and after `unauthorized` if the program has given the client a
+ * function that fetches new tokens (`hasTokenFunction`). `forbidden` and `bad-value` are retried only if the call has
+ * worked before (`hasWorked`), because on the first attempt they indicate a mistake in the program. `forbidden` is also
  * retried only with a token function.
  */
 export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked = false): error is KvorumError {

@@ -71,7 +71,8 @@ export async function* liveOf<R>(
 /**
  * Yields the result of `read` at the start, and after each change in `scopes`. All changes that arrive during a read,
  * or while the program is busy, together cause one further read. A result that equals the previous one is skipped, if
- * both are plain data. An error that may pass is yielded with the last result, and the read is retried.
+ * both are plain data. If a read is due and fails with an error that is worth retrying, the error is yielded with the
+ * last result, and the query continues.
  */
 async function* resultsOf<R>(
   scopes: readonly LiveScope[],

@@ -14,9 +14,9 @@ import { Deadline } from "../base/waits/deadline.js";
 import { type HeldSaves, type StoredSave } from "../port/open-editors.js";
 
 /**
- * Runs a delete of a key or of a bucket, and then resumes the editors (`held`) whose background saves of those
- * documents were paused, so that they would not bring them back. The editors drop their unsaved changes from before the
- * delete only if it has succeeded and left no value (`isGone`).
+ * Runs a delete of a key or of a bucket, and then resumes the editors in `held`. An editor saves a document in the
+ * background, and was paused because a concurrent save would bring the deleted document back. The editors drop their
+ * unsaved changes from before the delete only if it has succeeded and left no value (`isGone`).
  */
 export async function deleting<R>(
   held: readonly HeldSaves[],

@@ -48,7 +48,7 @@ export class Reservation {
 
   /**
    * Returns the options for a transaction that is about to be sent. One that only reads reserves its keys, which makes
-   * other writers wait. One that writes may pass that reservation, and ends it.
+   * other writers wait. One that writes is exempt from that wait, and ends the reservation.
    */
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);

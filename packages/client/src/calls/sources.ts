@@ -57,9 +57,9 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
 
 /**
  * Returns the stored value of which a put that follows this read counts as an edit. With a schema, the put copies from
- * it the parts that the program has not changed or cannot see. With several siblings, that is `chosen`, the bytes that
- * a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's rules, so that the
- * fields which the schema hides from the program are merged too.
+ * it the parts that the program has not changed or cannot see. With several siblings, that stored value is `chosen`,
+ * the bytes that a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's rules, so
+ * that the fields which the schema hides from the program are merged too.
  */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };

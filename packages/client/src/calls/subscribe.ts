@@ -140,8 +140,9 @@ class Worker<Found extends object> {
   readonly #failed: { readonly ticket: string; readonly problem: string }[] = [];
   readonly #returned: string[] = [];
   /**
-   * How many changes the worker fetches for each further handler that its `concurrency` allows it to run. It is about
-   * as many as one handler can finish in `BATCH_MS`, but at least 1, and grows by at most 1 with each handled change.
+   * How many changes the worker fetches for each handler that it could still start within its `concurrency`. It is
+   * about as many as one handler can finish in `BATCH_MS`, but at least 1, and grows by at most 1 with each handled
+   * change.
    */
   #batch = 1;
   /**

@@ -59,8 +59,8 @@ const CURSOR_LENGTH_MAX = 16 * 1024;
 
 /**
  * How long a watch that has worked retries after `forbidden`, in case the client's token function brings the permission
- * back. Without such a function it does not retry. After this time it throws, because a watch has no event by which it
- * could report an error and continue.
+ * back. After this time it throws, because a watch has no event by which it could report an error and continue. Without
+ * a token function, it throws at once.
  */
 const FORBIDDEN_MAX_MS = 60_000;
 /**

@@ -121,7 +121,7 @@ export class ClientSession implements Dispatcher {
   #ringDoubted = false;
   /**
    * The number of pending calls, not counting the long polls of watches and subscriptions. While it is above 0,
-   * deadlines are checked at the shorter interval.
+   * deadlines are checked every `SWEEP_INTERVAL_MS`.
    */
   #calls = 0;
   #nextSweep: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
@@ -268,9 +268,9 @@ export class ClientSession implements Dispatcher {
     const favourite = writtenKey === undefined ? undefined : this.#writes.memberOf(writtenKey);
     if (hasUrls) return router.chooseUrl(tried, favourite);
     if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
-    // While this client has puts or deletes pending, all requests choose their owner as those do, by the preference
-    // list. Otherwise reads are grouped to share messages. The owner that coordinates a key's writes is the best to
-    // read from, because the others are often a moment behind.
+    // While this client has plain puts or deletes pending, reads choose their owner as those writes do, by the
+    // preference list. The owner that coordinates a key's writes is the best to read from, because the others are often
+    // a moment behind. Without such writes, `chooseReader` groups reads so that they share messages.
     return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried, favourite);
   }
 

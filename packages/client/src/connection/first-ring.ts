@@ -25,9 +25,10 @@ const NO_WEB_SOCKET =
   "allows this page's origin, and that each proxy forwards WebSocket upgrades of /v1/client";
 
 /**
- * Asks the seeds for the ring, until one responds, the timeout passes or `signal` is aborted. A permanent error, or a
- * failure of the token function, ends it at once. It retries, because seeds may still be starting, and their names may
- * not resolve yet. A seed that does not respond does not delay the next one.
+ * Asks the seeds for the ring, until one responds, the timeout passes or `signal` is aborted. It retries after
+ * temporary errors, because seeds may still be starting, and their names may not resolve yet. A permanent error, or a
+ * failure of the program's token function, makes it reject at once. A seed that does not respond does not delay the
+ * next one.
  *
  * `givenMs` is the program's timeout. Without it, the wait is longer for as long as some URL has not failed yet,
  * because a WebSocket can take long to open on a slow network.

@@ -38,7 +38,7 @@ export class LineTimes {
   #confirmedBytes = 0;
   /**
    * The offset in the outgoing stream at which the latest large request ends. Until the member has responded to that
-   * request or a later one, it may still be in transit, and delay pings.
+   * request or a later one, the large request may still be in transit, and delay pings.
    */
   #largeEndBytes = 0;
   /**

@@ -81,9 +81,9 @@ export interface Waiter {
    */
   readonly isHedged: boolean;
   /**
-   * Whether the client first pings the member, and briefly waits for the response, unless it has a recent one or knows
-   * no other member. This is for requests that are not also sent to a second member after a delay (hedged), and so
-   * would be stuck at a member that has become slow.
+   * Whether the request should wait briefly for the member's response to a ping before it is sent. The wait is skipped
+   * in some cases, such as after a recent ping, or if the client knows no other member. This is for requests that are
+   * not also sent to a second member after a delay (hedged), and so would be stuck at a member that has become slow.
    */
   readonly needsCheck: boolean;
   /** Whether the request is sent to another member if this member stops responding while others still do. */
@@ -128,8 +128,9 @@ export interface Ending {
 const SILENCE_MS = 500;
 /**
  * A member may die after it has responded to a ping. So while a request is pending, the client asks for another ping
- * whenever nothing has arrived for this long plus one round trip. That applies only if it could act on the result: the
- * request is no long poll, and either the client knows another member, or the request may time out early (`#isTimed`).
+ * whenever nothing has arrived for this long plus one round trip. That applies only if the client could act on the
+ * result: the request is no long poll, and either the client knows another member, or the request may time out early
+ * (`#isTimed`).
  */
 const PING_AGAIN_MS = 150;
 /**

@@ -126,8 +126,9 @@ export class Member {
   }
 
   /**
-   * Marks the member as slow, so that others are preferred, if the client knows any. Call this when it has failed in a
-   * way that another member might not, for example because a network partition separates it from the other members.
+   * Marks the member as slow, so that other members are preferred, if the client knows any. Call this when the member
+   * has failed in a way that another member might not, for example because a network partition separates it from the
+   * other members.
    */
   blame(): void {
     if (this.peer.hasChoice) this.promptness.blame();

@@ -58,8 +58,7 @@ export class OverlappingWrites {
 
   /**
    * Registers a write of `key`. Returns false if it must wait, because earlier writes of the key are pending at a slow
-   * member. Its `resume` is called when they have ended, and it can then go to another member without becoming their
-   * sibling.
+   * member. The write's `resume` is called when those have ended, and the write can then go to another member.
    */
   begin(key: number, write: Write): boolean {
     const writes = this.#keys.get(key);

@@ -386,8 +386,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Requests the ring immediately, and connects to its members. Otherwise the client does that only when its copy is
-   * old, or a failed request suggests a change.
+   * Requests the ring immediately, and connects to its members. By itself, the client requests the ring only when its
+   * copy is old, or a failed request suggests a change.
    */
   async refreshRing(): Promise<void> {
     await this.session.refreshRing();

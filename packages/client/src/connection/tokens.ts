@@ -21,8 +21,8 @@ const PAUSE_FIRST_MS = 100;
 const PAUSE_MAX_MS = 2_000;
 /**
  * If the program's token function has not returned after this long, it may be called again. If the client has no token
- * meanwhile, the result of the earlier call is still used if it arrives first. If it still has a grant, and has only
- * asked for one with new permissions, it stops waiting and keeps that grant.
+ * meanwhile, the result of the earlier call is still used if it arrives first. If the client still has a grant, and has
+ * only asked whether there is one with new permissions, it stops waiting after this long, and keeps its grant.
  */
 export const PATIENCE_MS = 10_000;
 
@@ -56,8 +56,8 @@ export class Tokens {
   asks = 0;
   /**
    * The sequence number of the latest call of the token function that has returned a token. The first call has the
-   * number 1. If it is higher than `asks` was when a request began, there is no need to fetch a new grant after that
-   * request's `forbidden` error.
+   * number 1. If this field is higher than `asks` was when a request began, there is no need to fetch a new grant after
+   * that request's `forbidden` error.
    */
   answered = 0;
   /** The user that this client belongs to: the `sub` claim of its first grant. */

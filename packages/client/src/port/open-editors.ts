@@ -19,8 +19,8 @@ export interface OpenEditor {
 }
 
 /**
- * An editor, which saves changes of a document in the background, whose saves are paused while its client deletes that
- * document. A save that is concurrent with the delete would bring the document back.
+ * An editor saves changes of a document in the background. This is an editor whose saves are paused while its client
+ * deletes that document. A save that is concurrent with the delete would bring the document back.
  */
 export interface HeldSaves {
   /**

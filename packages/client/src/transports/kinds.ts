@@ -99,7 +99,8 @@ export abstract class BucketKinds {
 
   /**
    * Reads the bucket's settings, and changes them if they are not what the program has asked for. An implementation
-   * that adds the bucket to `known` and `used` is not called again by later calls of `ensure` and `ensureOnce`.
+   * that adds the bucket to `known` and `used` is not called again by `ensure` and `ensureOnce` while those entries
+   * remain.
    */
   protected abstract create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void>;
 }

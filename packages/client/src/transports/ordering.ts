@@ -28,9 +28,9 @@ export class OrderedKinds extends BucketKinds {
   }
 
   /**
-   * Makes the bucket ordered, so that its keys can have items with sort keys, unless it already is. If the token lacks
-   * the permission, or the bucket already has unordered keys, this does not fail, and at most warns. Calls without a
-   * sort key still work then, and the members reject calls that have a sort key.
+   * Makes the bucket ordered, unless it already is. In an ordered bucket, a key can have many items, each with a sort
+   * key. If the token lacks the permission, or the bucket already has unordered keys, this does not fail, and at most
+   * warns. Calls without a sort key still work then, and the members reject calls that have a sort key.
    */
   protected async create(bucket: string, _: boolean, deadline: Deadline): Promise<void> {
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read") });

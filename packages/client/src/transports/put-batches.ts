@@ -86,7 +86,7 @@ export class PutBatches<T> {
 
   /**
    * Whether a value of this size may be added to a batch. That is not so for a large value, or after several batches in
-   * a row have failed. If not, the caller must write it with a single put.
+   * a row have failed. The caller must then write the value with a single put.
    */
   takes(bytes: number): boolean {
     return bytes <= VALUE_BYTES_MAX && this.#failures < FAILURES_MAX;

@@ -57,7 +57,7 @@ export interface Patience {
 }
 
 /**
- * Shared by the requests of one bulk call, such as `getMany`. While the client's queue keeps growing, it rejects
+ * Shared by the requests of one bulk call, such as `getMany`. While its queue keeps growing, the client rejects
  * requests that have waited only briefly. Once one request of a bulk call was sent (`hasBegun`), the others are exempt
  * from that. Otherwise nearly every bulk call would lose some of its keys.
  */
@@ -137,7 +137,7 @@ export class CallWindow {
     const lateMs = Math.min(LATE_MAX_MS, queueMs * LATE_SHARE);
     // While calls arrive faster than the cluster responds (a flood), reject the queued calls that have waited too long.
     // `leave` does that too, but only when a request ends. A flood counts as over after a second without such a
-    // rejection, so it would otherwise seem to end whenever no response comes for that long.
+    // rejection, so without this line the flood would seem to end whenever no response comes for that long.
     if (this.#watch.isFlooded(sinceMs)) this.#admitNewCalls(sinceMs);
     if (!isNextStep) this.#watch.arrived(sinceMs, queue.first === undefined);
     return new Promise((resolve, reject) => {
@@ -168,8 +168,8 @@ export class CallWindow {
 
   /**
    * Frees the slot of a request that has ended, and lets queued requests start. `hasFailed` says that the request has
-   * ended with a temporary error, such as a timeout. It then does not count as served when the client judges whether
-   * the cluster keeps up.
+   * ended with a temporary error, such as a timeout. Such a request does not count as served when the client judges
+   * whether the cluster keeps up.
    */
   leave(hasFailed = false, bulk?: Bulk): void {
     if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;

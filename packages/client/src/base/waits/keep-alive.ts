@@ -32,8 +32,8 @@ export class KeepAlive {
   constructor(readonly isNeeded: () => boolean) {}
 
   /**
-   * Keeps the process from exiting until `isNeeded` returns false, which the client's sockets do not, because they are
-   * unreferenced. Call it whenever a call begins to wait. All pending calls share one timer.
+   * Keeps the process from exiting until `isNeeded` returns false. The client's sockets do not keep it alive, because
+   * they are unreferenced. Call this whenever a call begins to wait. All pending calls share one timer.
    */
   begin(): void {
     if (IS_PAGE) return;

@@ -87,7 +87,7 @@ export function isTracking(): boolean {
 /**
  * Wraps a request, or a wait that precedes one. If a live query's function has started it, this reports `reads` to the
  * query, which warns of those that it does not watch. It also makes sure that the reads which the function makes after
- * awaiting the result are still detected. Otherwise it returns `work` unchanged.
+ * awaiting the result are still detected. Outside a live query's function, it returns `work` unchanged.
  */
 export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
   if (current === undefined) return work;

@@ -144,8 +144,8 @@ export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
   /**
    * The key's state after this write. If a batch of updates was written early, because the next update's function is
-   * waiting for I/O, that update can continue from this state without a new read. If this field is missing, it runs
-   * again after the next read.
+   * waiting for I/O, that update can continue from this state without a new read. If this field is missing, that update
+   * runs again after the next read.
    */
   readonly next?: Base;
   /**

@@ -49,9 +49,9 @@ export class UpdateLines {
         await round(first, updates);
       } catch (error) {
         // If the read or the write was rejected as invalid, for example as too large, do not fail all updates that
-        // shared it. If the request has reserved the key against other writers, the cause may be the lower size limit
-        // of the transaction that this takes, and they are retried without a reservation. Or the cause may be just one
-        // of the updates, and then they are retried one by one.
+        // shared it. If the request was sent as a transaction that reserves the key against other writers, the cause
+        // may be a transaction's lower size limit, and the updates are retried without a reservation. Or the cause may
+        // be just one of the updates, and then they are retried one by one.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {

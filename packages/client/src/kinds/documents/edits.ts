@@ -174,8 +174,8 @@ export class Editing<T> {
       return send(bytes);
     }
     // The schema rejects the value that merging the siblings gives, and the client has shown that as a conflict. The
-    // cluster has no schema, and so does not know of this conflict. So it is resolved by writing a whole value,
-    // normally with a put that replaces all versions.
+    // cluster has no schema, and so does not know of this conflict. The conflict is therefore resolved by writing a
+    // whole value, normally with a put that replaces all versions.
     if (entries.some(([path, value]) => path !== "" || value === undefined))
       throw new ValidationError(
         "bad-parameter",
@@ -277,7 +277,7 @@ export class Editing<T> {
 
   /**
    * Sends a write, and returns the whole document as it is afterwards, including concurrent changes, or undefined if it
-   * then has no value. The caller has so seen every version that the returned context covers, and a later write with
+   * then has no value. So the caller has seen every version that the returned context covers, and a later write with
    * that context replaces nothing unseen.
    */
   async #write(edit: Edit, options: PutOptions): Promise<Document<T> | undefined> {

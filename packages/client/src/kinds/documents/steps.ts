@@ -38,8 +38,8 @@ import { documentOf, valueIn, viewOf, type View } from "./view.js";
 const FRAME_SPARE_BYTES = 256 * 1024;
 /**
  * An editor keeps a document open, and saves the program's changes in the background. Soon after a read or an earlier
- * save, it sends the versions that it has edited only if the owner lacks them and asks for them. A web page that is
- * unloading could not respond to that, so it sends them with the save, if they have at most this many bytes. Larger
+ * save, it sends the versions that it has edited only if the owner lacks them and asks for them. In a web page that is
+ * unloading, it could not respond to that, so it sends them with the save, if they have at most this many bytes. Larger
  * ones could keep the page from sending its remaining values before it is gone.
  */
 const LAST_STATE_BYTES_MAX = 4 * 1024;

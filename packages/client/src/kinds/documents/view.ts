@@ -102,8 +102,8 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
       ...writerField(each.origin.writer),
     });
   }
-  // Move the sibling that is returned as the document's value to the end of the conflicting values. In every conflict,
-  // programs find the value that they were shown in the last place.
+  // Move the sibling that is returned as the document's value to the end of the conflicting values. By convention, the
+  // value that the program is shown comes last.
   candidates.push(...candidates.splice(shownAt, 1));
   return { ...view, questions: [{ path: "", kind: "conflict", ancestor: undefined, candidates }] };
 }

@@ -24,8 +24,8 @@ import { decoded, encoded, encodedEdit, isThenable } from "../../calls/values.js
 import { Versions, type Current } from "./versions.js";
 
 /**
- * The per-key queues of updates. All clients of the process share them, so that the process never runs two updates of a
- * key concurrently. A {@link Counter} relies on that: its value has one total for each process, and two concurrent
+ * The per-key queues of updates. All clients of the process share them, so that the process's updates of a key run one
+ * after the other. A {@link Counter} relies on that: its value has one total for each process, and two concurrent
  * updates of that total would lose an increment.
  */
 const lines = new UpdateLines();
