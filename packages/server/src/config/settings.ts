@@ -171,7 +171,7 @@ export const settings = {
   drain: {
     argument: interval,
     help:
-      "on SIGTERM or after a leave, keep serving until no request has arrived for this long; meanwhile the node " +
+      "on SIGTERM or after a leave, keep serving until no HTTP request has arrived for this long; meanwhile the node " +
       "reports that it is not ready, and closes each connection after responding",
     fallback: "0s",
   },
