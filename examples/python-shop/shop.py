@@ -21,6 +21,8 @@ class Product(BaseModel):
 
 class Cart(BaseModel):
     items: dict[str, Annotated[int, Field(ge=0, le=99)]] = {}
+    ordered: list[str] = []
+    """The latest orders whose items have been taken out."""
 
 
 class Order(BaseModel):
@@ -44,7 +46,7 @@ def create_app(
 ) -> FastAPI:
     kv = kvorum.aio.connect(urls or os.environ.get("KVORUM_URL", "http://127.0.0.1:7400").split(","), timeout=timeout)
     # Two devices may fill one cart at once, so it is a document. Stock must not merge, so it is strongly consistent.
-    carts = kv.documents("carts", model=Cart, initial=Cart(), merge={"/items/*": "sum"})
+    carts = kv.documents("carts", model=Cart, initial=Cart(), merge={"/items/*": "sum", "/ordered": "set"})
     products = kv.consistent_bucket("products", model=Product, indexes={"byPrice": {"paths": ["/cents"]}})
     orders = kv.consistent_bucket("orders", model=Order, ordered=True)
 
@@ -102,9 +104,9 @@ def create_app(
         cart = await carts.get(user)
         items = {sku: count for sku, count in cart.value.items.items() if count > 0} if cart else {}
 
-        async def buy(tx: kvorum.aio.Transaction) -> tuple[Order, bool]:
+        async def buy(tx: kvorum.aio.Transaction) -> Order:
             if earlier := await tx.get(own, order_id):
-                return earlier.value, False
+                return earlier.value
             if not items:
                 raise HTTPException(409, "the cart is empty")
             order = Order(items=items, cents=0)
@@ -116,12 +118,18 @@ def create_app(
                 order.cents += count * product.value.cents
                 tx.put(products, sku, product.value)
             tx.put(own, order_id, order)
-            return order, True
+            return order
 
-        order, is_new = await kv.transaction(buy)
-        if is_new:
-            # A save from that read takes out only what was bought. What another device has added since stays.
-            await carts.put(user, Cart(items=dict.fromkeys(items, 0)), base=cart)
+        order = await kv.transaction(buy)
+
+        # An earlier attempt may have ended right after its commit, so this runs for a repeated order too.
+        def without_order(cart: Cart) -> Cart:
+            if order_id not in cart.ordered:
+                cart.items = {sku: max(0, count - order.items.get(sku, 0)) for sku, count in cart.items.items()}
+                cart.ordered = [*cart.ordered[-19:], order_id]
+            return cart
+
+        await carts.update(user, without_order)
         return order
 
     return app

@@ -45,6 +45,14 @@ def test_a_second_click_buys_nothing_more(shop, kv):
     assert shop.put("/users/ada/orders/2").status_code == 409
 
 
+def test_a_retry_empties_the_cart_that_its_first_attempt_has_left(shop, kv):
+    shop.post("/users/ada/cart/pen", params={"count": 3})
+    kv.consistent_bucket("orders", ordered=True).collection("ada").put("1", {"items": {"pen": 2}, "cents": 400})
+    for _ in range(2):
+        assert shop.put("/users/ada/orders/1").status_code == 200
+    assert kv.documents("carts").get("ada").value["items"] == {"pen": 1}
+
+
 def test_no_client_can_store_a_broken_cart(shop, kv):
     assert shop.post("/users/ada/cart/pen", params={"count": 100}).status_code == 422
     with pytest.raises(kvorum.ValidationError, match="/items/pen"):

@@ -143,12 +143,12 @@ const faults: Record<string, (nodes: readonly KvorumNode[]) => Promise<() => unk
 
 it.for(Object.entries(faults).map(([name, begin], round) => ({ name, begin, round })))(
   "I1610: the stories end the same in each language while $name",
-  async ({ name, begin, round }) => {
+  async ({ begin, round }) => {
     const { nodes } = cluster();
     await cluster().settled();
-    // A rolling restart without pauses may reset a watch.
-    const told = Object.entries(stories).filter(([story]) => story !== "watch" || !name.includes("restart"));
-    const plays = told.flatMap(([story, { play, ends }]) => casts.map((cast) => ({ story, play, ends, cast })));
+    const plays = Object.entries(stories).flatMap(([story, { play, ends }]) =>
+      casts.map((cast) => ({ story, play, ends, cast })),
+    );
     const meanwhile = barrier(plays.length, async () => {
       const end = await begin(nodes);
       onTestFinished(async () => void (await end()));

@@ -78,6 +78,12 @@ async function inTypeScript(nodes: readonly KvorumNode[], name: string): Promise
     follow: async (key, value) => {
       while (!isDeepStrictEqual(seen[key], value)) {
         const { value: event } = await events.next();
+        if (event?.type === "reset") {
+          // On a slow machine, a fault can leave a key without a majority for a moment.
+          for (const known of Object.keys(seen)) seen[known] = null;
+          for await (const entry of documents.entries()) seen[entry.key] = entry.value;
+          continue;
+        }
         if (event?.type !== "change") throw new Error(`the watch has reported ${event?.type}`);
         seen[event.key] = event.deleted ? null : event.value;
       }

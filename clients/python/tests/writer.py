@@ -49,6 +49,10 @@ class Writer:
     def follow(self, key, value):
         while (key, value) not in self.seen.items():
             event = next(self.events)
+            if event.type == "reset":
+                # On a slow machine, a fault can leave a key without a majority for a moment.
+                self.seen = dict.fromkeys(self.seen) | {each.key: each.value for each in self.documents.entries()}
+                continue
             assert event.type == "change", event
             self.seen[event.key] = event.value
         return self.seen
