@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { titleWithoutSecrets } from "../../src/cli/access/process-title.js";
 import { Cli, type Services } from "../../src/cli/cli.js";
 import { asTyped } from "../../src/cli/parsing/examples.js";
 import { processIo } from "../../src/terminal/io.js";
@@ -110,4 +111,14 @@ test("the help has one short line for each command", async () => {
   const { out } = await runCli(["--help"]);
   expect(out).toMatch(/^ {2}delete +delete a key$/m);
   expect(out).not.toMatch(/^ {3}/m);
+});
+
+test("a backup destination may begin with ~, which a shell leaves alone after = or in quotes", async () => {
+  const { err } = await runCli(["backups", "~/none"], { env: { HOME: home } });
+  expect(err).toContain(join(home, "none"));
+});
+
+test("the process's title hides the token of login", () => {
+  expect(titleWithoutSecrets(["kvorum", "login", `kvorum_${"1f".repeat(26)}`])).toBe("kvorum login *");
+  expect(titleWithoutSecrets(["kvorum", "login"])).toBeUndefined();
 });

@@ -64,7 +64,7 @@ const otherWords: Readonly<Record<string, string>> = {
   keys: "ls list dir scan",
   entries: "values items",
   range: "query lrange zrange",
-  find: "query a secondary index",
+  find: "search index",
   watch: "subscribe follow tail changes listen",
   subscriptions: "consumers workers backlog",
   buckets: "tables collections databases namespaces",

@@ -9,7 +9,7 @@ import { typedPath } from "../../config/typed-text.js";
 import { usageError } from "../../terminal/exit.js";
 import type { Io } from "../../terminal/io.js";
 
-const PATH = /[<[](dir|file|path|place|folder)[>\]]/;
+const PATH = /[<[](dir|file|path|destination)[>\]]/;
 
 /**
  * Makes a command accept the choices of its options and arguments in upper or lower case, and `~` for the home
