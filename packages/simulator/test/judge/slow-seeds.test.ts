@@ -23,8 +23,9 @@ it.each([
   // All disks need 400 ms, and all members limp.
   ["overload", 6],
   ["overload", 10],
-  // All kinds of requests over TCP.
-  ["flood", 0],
+  // Three clients send bulk reads, and ranges. In the second, no response comes for seconds.
+  ["flood", 4],
+  ["flood", 9],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],
