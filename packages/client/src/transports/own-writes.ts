@@ -94,8 +94,8 @@ export class OwnWritesTransport extends TransportAround {
       if (isOwn?.() === false) return result;
       const known = this.#writes.get(name);
       // Overlapping writes of a key may complete in any order, so keep the context of the one that began last. That
-      // write has normally replaced the earlier one, either through its context or because the coordinator recognized
-      // both as this client's.
+      // write has normally replaced the earlier one. Either its context covered that one, or it was a put without a
+      // context, for which the coordinator finds this client's earlier writes by their operation IDs and replaces them.
       if (known === undefined || known.place < place) this.#writes.set(name, { context: result.context, place });
       return result;
     });

@@ -36,8 +36,9 @@ export interface Current<T> {
   /** The siblings from which the resolver has made the value. They determine its content type and its expiry. */
   readonly sources: readonly RawSibling[];
   /**
-   * The stored form of the value: the bytes of the sibling that the resolver has chosen, or of the merge. These bytes
-   * no longer match the value if a resolver has modified it in place. Undefined if the resolver has built a new value.
+   * The stored bytes that the value came from: those of the one sibling that the resolver has chosen, or else those of
+   * the last merge that it has run. Undefined if there is neither. They may not match the value, because a resolver can
+   * modify it, or build another from it.
    */
   readonly stored: Stored | undefined;
 }
