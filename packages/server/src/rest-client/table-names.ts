@@ -76,7 +76,7 @@ async function hasBucket({ http }: KvorumApi, name: string): Promise<boolean | u
 
 /**
  * The bucket that a user means by `name`: the internal bucket of a table if only a table has that name, and otherwise
- * `name` itself.
+ * `name` itself. If the token may not list the buckets, one of them might have the name, so it stays as it is.
  */
 export async function bucketMeant(api: KvorumApi, name: string): Promise<string> {
   const table = await tableNamed(api, name);
@@ -85,8 +85,8 @@ export async function bucketMeant(api: KvorumApi, name: string): Promise<string>
 
 /**
  * Translates the names that a user has typed into those under which the data is stored. If `name.bucket` names a
- * DynamoDB table and no bucket, the result has the table's internal bucket, and the item's key as the node encodes it.
- * Otherwise the names stay as they are.
+ * DynamoDB table, and the list of buckets shows that no bucket has that name, the result has the table's internal
+ * bucket, and the item's key as the node encodes it. Otherwise the names stay as they are.
  */
 export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
   const bucket = await bucketMeant(api, name.bucket);

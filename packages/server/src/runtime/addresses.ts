@@ -58,8 +58,9 @@ export function addressText(address: Address | undefined): string {
 }
 
 /**
- * The host names that HTTP clients may use for this node. Other public names are refused, unless the TLS certificate
- * lists them, because a hostile web page could have pointed its own domain at this node (DNS rebinding, I120).
+ * The host names that HTTP clients may use for this node, besides IP addresses and local names, such as those without a
+ * dot. Other names are refused, unless the TLS certificate lists them, because a hostile web page could have pointed
+ * its own domain at this node (DNS rebinding, I120).
  */
 export function hostsOf({ http, dynamodb, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
   const hosts = [http, dynamodb, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);

@@ -1,6 +1,6 @@
 /**
- * Turns access control on, and creates the first tokens, because the cluster then refuses all requests without one
- * (decision 50).
+ * Turns access control on, and creates the first tokens, without which nobody could use the cluster from then on: one
+ * for an administrator, and the configured one with which other nodes join (decision 50).
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
@@ -64,8 +64,8 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
 }
 
 /**
- * At the first start after a restore, revokes the access tokens from the backup, except those that the operator has
- * named to keep, because they may have been revoked since the backup. Returns whether this is such a start.
+ * At the first start after a restore, revokes the tokens from the backup, because any of them may have been revoked
+ * since the backup was taken. Only those that the operator has named stay valid. Returns whether this is such a start.
  */
 export function revokeRestored(access: Access, folder: string, log: Log): Promise<boolean> {
   return followRevocation(folder, async ({ createdBeforeMs, kept: ids }) => {

@@ -36,7 +36,8 @@ export async function refuseOldSeeds(probing: Probing): Promise<void> {
 /**
  * Before a node starts on a data directory that was used before, probes the members that its cluster metadata, `meta`,
  * lists with a release that is too old to work with this one. Rejects with a {@link ConfigError} if one of them still
- * runs such a release.
+ * runs such a release. Once this release has started in the cluster, nothing is probed: the old members are then the
+ * ones that are refused.
  */
 export async function refuseOldMembers(
   probing: Probing,

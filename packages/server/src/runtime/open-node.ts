@@ -32,8 +32,9 @@ export interface OpenOptions extends NodeOptions, ClientDefaults {
 }
 
 /**
- * If `open` has not started its node after this time, a process warning tells the program what it is waiting for. That
- * can take indefinitely: for example, a node that joins a cluster keeps trying until a seed admits it.
+ * If `open` has not started its node after this time, a process warning shows the node's last log event, if there is
+ * one, as a hint at what it is waiting for. A start can take indefinitely: for example, a node that joins a cluster
+ * keeps trying until a seed admits it.
  */
 const PATIENCE_MS = 5_000;
 

@@ -31,19 +31,22 @@ export interface Scratch {
 
 /** A node that accepts requests. */
 export interface RunningNode {
-  /** The address at which HTTP is served, as `host:port`; empty if it is not. */
+  /** The address of the REST API, as `host:port`; empty if that API is not served. */
   readonly httpAddress: string;
   readonly peerAddress: string;
   /** The address of the DynamoDB API; undefined if it is not served. */
   readonly dynamodbAddress?: string | undefined;
-  /** Whether clients must use TLS, so that URLs begin with `https:`. */
+  /** Whether the node serves TLS, so that its URLs begin with `https:`. */
   readonly isSecure: boolean;
   /**
    * Resolves when the node has built its sorted index, or the disk is too full for that. Until then it serves single
    * keys, but does not report that it is ready.
    */
   readonly built: Promise<void>;
-  /** Refuses new requests, waits for running ones, then closes everything. */
+  /**
+   * Stops the node. If `drainMs` is set, it first reports that it is not ready, so that clients can go to other nodes.
+   * Then it refuses new requests, gives running ones a limited time to finish, and closes everything.
+   */
   stop(): Promise<void>;
   /** Resolves with the reason if the node cannot continue. */
   readonly failed: Promise<Error>;

@@ -1,6 +1,6 @@
 /**
- * Tunes V8 for a process that runs one node and nothing else. An embedded node does not change the flags of its
- * program.
+ * Tunes V8 for a process that runs one node and nothing else, and runs garbage collections on demand. An embedded node
+ * is not tuned, because the flags would also apply to its program.
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

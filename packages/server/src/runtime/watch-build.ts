@@ -41,8 +41,8 @@ export function watchBuild(
       }
       build.isOutOfRoom = progress.isOutOfRoom;
     }
-    // A start waits for the sorted index to be built, but not if the disk is too full for that: a program that has
-    // called `open` needs its node in order to delete keys and make room.
+    // `open` waits for `built`, and so for the sorted index. It must not wait if the disk is too full for the build,
+    // because the program needs its node in order to delete keys and make room.
     isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
     if (!isStarting) built.send();
     cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);

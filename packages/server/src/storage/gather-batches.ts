@@ -4,8 +4,9 @@
  * flight waits a little, and the saved work makes up for the delay. With fewer writes, waiting would only raise the
  * median latency (bench/RESULTS.md).
  *
- * The wait ends when the group is as large as the previous one. By then all clients that the previous flush has served
- * have sent their next write, and the CPU would only be idle.
+ * The wait ends when the group is as large as the previous one: by then the clients that the previous flush has served
+ * have probably all sent their next write, and the CPU would only be idle. It ends sooner at `BATCHES_ENOUGH` batches,
+ * or after `GATHER_MS`.
  */
 import { setImmediate } from "node:timers";
 import { wakeAfter } from "@kvorum/client/internal";

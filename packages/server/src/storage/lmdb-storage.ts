@@ -331,9 +331,9 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * Whether the failed commit changed nothing on disk. LMDB writes and flushes new pages first, and then the root that
-   * refers to them. If it failed before the root, it accepts further transactions. If it failed at the root, it is
-   * unknown which root is on disk, and LMDB refuses all transactions.
+   * Whether the failed commit has certainly left the stored data as it was. LMDB writes and flushes new pages first,
+   * and then the root that refers to them. If it failed before the root, it accepts further transactions. If it failed
+   * at the root, it is unknown which root is on disk, and LMDB refuses all transactions.
    */
   #rootUnchanged(): boolean {
     try {

@@ -1,6 +1,6 @@
 /**
- * Tells the operator what the log engine found damaged while it opened. It repairs most of that, but a disk that loses
- * data will do so again (I947).
+ * Tells the operator what the log engine found damaged while it opened. Even damage that is repaired is worth a
+ * warning, because a disk that has lost data is likely to do so again (I947).
  */
 import type { Log } from "@kvorum/core";
 import type { LogStorage } from "@kvorum/store";

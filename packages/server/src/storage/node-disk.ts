@@ -1,6 +1,6 @@
 /**
- * The disk port on Node's files. All calls run in the thread pool or in the thread for commits, so that a slow disk
- * does not block the event loop.
+ * The disk port on Node's files. Reads, writes and fsyncs run in the thread pool or in the thread for commits, so that
+ * a slow disk does not block the event loop. Only a few calls for metadata, such as `freeBytesNow`, are synchronous.
  */
 import * as fs from "node:fs";
 import { basename, join } from "node:path";

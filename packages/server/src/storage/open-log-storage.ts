@@ -43,8 +43,8 @@ export interface LogStorageOptions {
 }
 
 /**
- * Opens the log in the folder `path`, which it creates if need be. If the log is locked, or its disk is full or has
- * failed, it rejects with an error that says what an operator can do.
+ * Opens the log in the folder `path`, which it creates if need be. If the log is locked, its disk has failed, or its
+ * disk is full and `opensWhenFull` is not set, it rejects with an error that says what an operator can do.
  */
 export async function openLogStorage(given: LogStorageOptions): Promise<LogStorage> {
   const { path, primitives, sizes, onTruncated, opensWhenFull = false } = given;

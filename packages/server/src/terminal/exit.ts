@@ -65,7 +65,7 @@ export function problemError(problem: Problem, status: number, retryAfterMs?: nu
   return new CliError(exit, problem, retryAfterMs);
 }
 
-/** The problem in one line for people. For a write it also says whether the write may have had an effect. */
+/** The problem in one line for people. If a failed write may still take effect, the line warns of that. */
 export function problemLine(problem: Problem): string {
   const detail = oneLine(problem.detail === "" ? problem.title : problem.detail);
   // A write with the effect `unknown` gets a warning that it may still take effect, except for the problem

@@ -17,7 +17,10 @@ export interface Io {
   readonly stdout: OutputStream;
   readonly stderr: OutputStream;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** What the user types to run this program, such as `kvorum` or `npx kvorum`. Suggested commands begin with it. */
+  /**
+   * What the user types to run this program, such as `kvorum` or `npx kvorum`. Suggested commands begin with it. If no
+   * output goes to a terminal, it is always `kvorum`.
+   */
   readonly invocation?: string;
   /** The name of the user who runs the process; undefined if the system has none. */
   readonly user?: string | undefined;
@@ -118,8 +121,8 @@ export async function readAll(stream: Readable): Promise<Buffer> {
 }
 
 /**
- * Colours are used at a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal cannot show them.
- * `FORCE_COLOR` turns them on for any stream, unless `NO_COLOR` is set too.
+ * Colours are used at a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal cannot show them. A
+ * `FORCE_COLOR` other than 0 turns them on for any stream, unless `NO_COLOR` is set too.
  */
 export function wantsColour(stream: OutputStream, env: Io["env"]): boolean {
   if ((env["NO_COLOR"] ?? "") !== "") return false;

@@ -1,6 +1,6 @@
 /**
- * Tells a long-running command to stop: after a signal such as SIGTERM or SIGINT, or when its terminal or its parent
- * process has ended.
+ * Tells a long-running command to stop: after a signal such as SIGTERM or SIGINT, or when its terminal has closed. A
+ * command can also ask to be stopped when its parent process ends.
  */
 import type { Io } from "./io.js";
 
@@ -11,7 +11,7 @@ export class StopRequest {
   /** Resolves when the command is to stop. */
   readonly requested: Promise<undefined>;
   /**
-   * Called at each further signal after the one that requested the stop, except for SIGHUP. If it is not set, a second
+   * Called at each further signal after the one that requested the stop, except for SIGHUP. If it is not set, such a
    * signal ends the process at once.
    */
   onRepeat: (() => void) | undefined;

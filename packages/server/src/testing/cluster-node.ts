@@ -87,8 +87,8 @@ export class ClusterNode {
   }
 
   /**
-   * Stops the node as an operator would (`SIGTERM`), so that it answers running requests first. Resolves when it has
-   * ended.
+   * Stops the node as an operator would (`SIGTERM`), which gives running requests a limited time to finish. Resolves
+   * when the process has ended.
    */
   stop(): Promise<void> {
     return this.#end("SIGTERM");

@@ -52,7 +52,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.nodes.map(({ address }) => address);
   }
 
-  /** The HTTP addresses of all nodes. */
+  /** The URLs of the HTTP API on all nodes. */
   get urls(): readonly string[] {
     return this.nodes.map(({ http }) => `http://${http}`);
   }
@@ -108,8 +108,8 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. It
-   * rejects if that takes longer than the cluster's `timeout`.
+   * Resolves when every running node reports that no data is moving, sees at least as many members up as there are
+   * running nodes, and can read with a quorum. It rejects if that takes longer than the cluster's `timeout`.
    */
   async settled(): Promise<void> {
     const urls = this.nodes.filter(({ running }) => running).map(({ http }) => `http://${http}`);

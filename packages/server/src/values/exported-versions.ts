@@ -14,8 +14,9 @@ export interface ExportedVersion extends ValueDocument {
 
 /**
  * Converts a key's versions for an export. `histories` has each version's merge metadata, in the same order. Concurrent
- * edits of a JSON value all get the latest of their expiry times. `merging` holds the merge settings that were read
- * with the versions, which say since when the cluster follows that rule.
+ * edits of a JSON value get the latest of their expiry times, as they do in a read. Exempt are edits that had expired
+ * before the value was created anew, or before the cluster began to follow this rule. That time is `sharedFromMs` in
+ * `merging`, the merge settings that were read with the versions.
  */
 export function exportedVersions(
   versions: readonly Sibling[],

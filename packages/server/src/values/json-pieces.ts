@@ -57,7 +57,7 @@ function* partsOf(value: unknown): Generator<string | Uint8Array | { readonly pa
 
 /**
  * Subtracts an estimate of the value's length in JSON from `room`, in characters. It stops as soon as the result is 0
- * or less, so that a large value is not traversed whole.
+ * or less, so that a large value is not traversed whole. A `RawJson` uses up all the room, whatever its size.
  */
 function roomAfter(value: unknown, room: number): number {
   if (value instanceof RawJson) return 0;

@@ -1,7 +1,8 @@
 /**
  * Measures the real memory of a node and its worker processes against the limit of its container or machine (decision
- * 105, I1570). Near the limit it frees what it can, and admits fewer and fewer large requests. If what remains is still
- * too much, the memory is full, and the node refuses new keys (decision 116, I2520).
+ * 105, I1570). Near the limit it frees what it can, and admits fewer and fewer *large* requests, which are those of
+ * more than `limits.largeRequestBytes`. If what remains is still too much, the memory is full, and a node whose engine
+ * keeps an index of the keys in memory refuses new keys (decision 116, I2520).
  */
 import { limits, type Clock, type Log, type MemoryGauge, type RealMemory } from "@kvorum/core";
 import { Fullness, type KeyAdmission } from "./key-admission.js";
@@ -72,8 +73,8 @@ const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
  */
 const RESERVED_MS = 250;
 /**
- * The time between two measurements of the memory. It is `busy` if little memory is free, or if it is getting short and
- * a large request has arrived in the last `BUSY_MS`. Otherwise it is `calm`.
+ * The time between two periodic measurements of the memory. It is `busy` if the free memory is below `LEFT.free`, or
+ * below `LEFT.collect` while a large request has arrived in the last `BUSY_MS`. Otherwise it is `calm`.
  */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
@@ -137,8 +138,8 @@ export class Gauge implements MemoryGauge {
   #judged = { atMs: -Infinity, tookMs: 0, liveBytes: 0 };
   #admittedAtMs = -Infinity;
   /**
-   * The lowest memory use since the last garbage collection, in total and in buffers. Enough growth above it causes the
-   * next collection.
+   * The lowest memory use since the last garbage collection, in total and in buffers. When memory is short, growth
+   * above either by the amount in {@link GROWTH} causes the next collection.
    */
   #lowest = { totalBytes: 0, bufferBytes: 0 };
   /**
@@ -317,8 +318,8 @@ export class Gauge implements MemoryGauge {
   /**
    * Measures the memory, and reacts: it collects garbage if that is due, updates whether new keys are refused, and ends
    * the worker processes as a last resort. Growth of the buffers can cause a collection even while the resident memory
-   * stays the same. New buffers first fill the freed memory that the allocator has kept, and if they were collected
-   * only after that, each round would take a little more from the system.
+   * stays the same, because new buffers first fill the freed memory that the allocator has kept. If the gauge waited
+   * until that was used up, the process would take a little more from the system before every collection.
    */
   #measure(): void {
     const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());

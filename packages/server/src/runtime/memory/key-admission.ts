@@ -5,8 +5,9 @@
 import { WAYS_TO_MEMORY, type Faults, type KeyRoom, type Log } from "@kvorum/core";
 
 /**
- * How full the node's memory is. `room`: new keys are accepted. `full`: they are refused, except for records that
- * deletes need, and for keys that take the place of removed ones. `exhausted`: those are refused too.
+ * How full the node's memory is. `room`: new keys are accepted. `full`: they are refused, except for keys that take the
+ * place of removed ones, and for the kinds of record that a delete may need (tombstones, and records of the system
+ * bucket). `exhausted`: those are refused too.
  */
 export const Fullness = { room: 0, full: 1, exhausted: 2 } as const;
 export type Fullness = (typeof Fullness)[keyof typeof Fullness];
@@ -16,7 +17,7 @@ export class KeyAdmission implements KeyRoom {
   /**
    * How many more records were removed than added since the memory became full. A hash table of the store's key index
    * shrinks only when it is half empty, so a few deletes free no measurable memory. But each leaves a free slot in the
-   * table, so that many new keys are accepted.
+   * table, so one new key is accepted for each, unless the memory is `exhausted`.
    */
   #freeSlots = 0;
 
@@ -47,7 +48,10 @@ export class KeyAdmission implements KeyRoom {
     if (this.#fullness !== Fullness.room) this.#addFreeSlots(1);
   }
 
-  /** Sets how full the gauge has found the memory, and reports a change as a fault or in the log. */
+  /**
+   * Sets how full the gauge has found the memory. Reports a fault when the memory becomes full, and logs when it has
+   * room again.
+   */
   update(fullness: Fullness): void {
     const hadRoom = this.#fullness === Fullness.room;
     const hasRoom = fullness === Fullness.room;

@@ -7,7 +7,10 @@ import { memoryUsage } from "../../base/memory-usage.js";
  * of Node.js itself. Anything beyond it is taken to be LMDB's file, whose pages the system can drop.
  */
 const FILES_KIB_MAX = 64 * 1024;
-/** The memory that Node.js takes in addition to its heap and its buffers. */
+/**
+ * An estimate of the memory that Node.js takes in addition to its heap and its buffers. Resident memory beyond these
+ * three is taken to be freed memory that the allocator has kept.
+ */
 const NODE_BYTES = 96 * 1024 * 1024;
 
 /**

@@ -15,8 +15,8 @@ import type { Core } from "./core.js";
 import type { Startup } from "./prepare.js";
 
 /**
- * Starts the node's work, and resolves when it serves requests. The result's `built` resolves later, when the sorted
- * index is built.
+ * Starts the node's work, and resolves when it is ready, or has been given {@link READY_WAIT_MS} for that. The result's
+ * `built` resolves when the sorted index is built, or the disk is too full to build it.
  */
 export async function beginServing(
   startup: Startup,

@@ -21,8 +21,8 @@ export interface Computing {
   readonly keptMerges: KeptMerges;
   readonly gauge: Gauge;
   /**
-   * Makes the node refuse new keys while its memory is full. Undefined with LMDB, which keeps no index of the keys in
-   * memory.
+   * Makes the node refuse new keys while its memory is full, with the exceptions that key-admission.ts lists. Undefined
+   * with LMDB, which keeps no index of the keys in memory.
    */
   readonly keyRoom: KeyAdmission | undefined;
   /**

@@ -21,11 +21,11 @@ export interface Core {
   readonly access: Access;
   /** The definitions of the cluster's DynamoDB tables. */
   readonly catalog: Catalog;
-  /** The address at which the peer port is bound. Undefined for a node that runs alone. */
+  /** The address at which the peer port is bound. Undefined if the node has no such port, and so runs alone. */
   readonly peer: Address | undefined;
   /** Tells the node the addresses to advertise, once its ports are bound, and starts its background work. */
   readonly begin: (addresses: AdvertisedAddresses) => void;
-  /** Resolves when the node has left its cluster and has recorded that in the data directory. */
+  /** Resolves when the node has left its cluster, and has tried to mark its data directory as no longer needed. */
   readonly departed: Promise<"departed">;
   /** True as soon as the node has left its cluster, which is before `departed` resolves. */
   hasDeparted(): boolean;

@@ -28,7 +28,7 @@ import type { Startup } from "./prepare.js";
 export interface Data {
   readonly folder: DataFolder;
   readonly store: OpenedStorage;
-  /** The snapshots for backups. Undefined with an engine that cannot take them while it runs. */
+  /** The snapshots of the store, which backups download. Undefined with LMDB, for which none are taken. */
   readonly snapshots: FolderSnapshots | undefined;
   /** The secret that all members share, and by which they recognize each other. Undefined if the node has none yet. */
   readonly memberKey: Uint8Array | undefined;

@@ -1,4 +1,4 @@
-/** The stage that creates the node's Prometheus metrics. Each later stage adds the metrics of its own part. */
+/** The stage that creates the node's Prometheus metrics. Later stages add more, such as those of the network. */
 import { systemClock } from "@kvorum/client/internal";
 import type { Node } from "@kvorum/core";
 import { addDiskMetrics } from "../../observability/metrics/disk-metrics.js";

@@ -5,7 +5,9 @@ import type { Core } from "./core.js";
 import type { Startup } from "./prepare.js";
 
 /**
- * Revokes the tokens of a backup that was just restored, and creates the first tokens if the cluster requires tokens.
+ * Revokes the tokens of a backup that was just restored. With `--auth`, it then turns access control on, and creates
+ * the first tokens if they are missing. In a cluster that requires tokens already, it also creates them after a
+ * restore, and with `--new-admin-token`.
  */
 export async function setUpTokens(
   { config, log }: Startup,
@@ -13,7 +15,8 @@ export async function setUpTokens(
   { node, access }: Core,
 ): Promise<void> {
   const isRestored = await revokeRestored(access, folder.path, log);
-  // A cluster that requires tokens keeps requiring them, also when a node is started without --auth.
+  // A cluster that requires tokens keeps requiring them, also when a node is started without --auth. So such a node too
+  // must create an administrator's token if a restore has revoked it, or the operator has lost it.
   if (config.auth || ((config.newAdminToken || isRestored) && access.isRequired)) {
     const isFounder = node.membership.memberTable.members().length === 1;
     const { name, newAdminToken: isLost } = config;

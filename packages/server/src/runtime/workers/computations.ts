@@ -27,8 +27,8 @@ export const writeComputations: readonly Computation<unknown, unknown>[] = [
 ];
 
 /**
- * The computations that only read a key's state. The node caches their results for the next reader of the same state
- * (decision 117).
+ * The computations that only read a key's state. If the state has siblings that are costly to merge, the node caches
+ * their results for the next reader of the same state, as far as that cache has room (decision 117).
  */
 export const readComputations: readonly Computation<never, unknown>[] = [
   MERGE_READ,

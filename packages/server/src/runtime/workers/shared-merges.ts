@@ -1,6 +1,7 @@
 /**
  * Lets all readers of the same state of a key share one merge by a worker process. A reader gets the cached result, or
- * waits for the merge that is already running (I2525).
+ * waits for the merge that is already running (I2525). Computations that write, and merges that are too cheap to cache,
+ * are passed on without sharing.
  */
 import { setImmediate } from "node:timers";
 import {

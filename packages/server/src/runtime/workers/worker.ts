@@ -1,6 +1,7 @@
 /**
- * Runs computations one after the other in a child process, which exists only while it is needed (decision 80). A
- * worker thread would not do, because one that runs out of memory may end the node's whole process.
+ * Runs computations one after the other in a child process, which is started on demand and ended after it has been idle
+ * for a while (decision 80). A worker thread would not do, because one that runs out of memory may end the node's whole
+ * process.
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -36,8 +37,9 @@ interface Task {
  */
 const GRACE_MS = 1_000;
 /**
- * The most bytes that one computation counts for against the memory limit of a worker's queue. It counts with its
- * weight, but that estimates its work, which for many siblings is far more than the size of its input.
+ * The most bytes that one computation counts for against the memory limit of a worker's queue. Its size is taken from
+ * its *weight* (`weightOf`), which estimates its work. For many siblings that is far more than the size of its input,
+ * hence this cap.
  */
 const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
 /**
@@ -50,8 +52,8 @@ const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 export interface Workers {
   readonly offload: Offload;
   /**
-   * The resident memory of the worker processes after their last computation, plus the inputs that are queued, in
-   * bytes.
+   * The resident memory of the worker processes after their last computation, plus an estimate for the inputs that are
+   * queued, in bytes.
    */
   memoryBytes(): number;
   /**
@@ -114,8 +116,8 @@ class Worker {
   #isReady = false;
   #isClosed = false;
   /**
-   * After a worker process has failed to start, no other is started before this time on the monotonic clock. Until
-   * then, computations run on the node's main thread.
+   * After its process has failed to start, this worker starts no other before this time on the monotonic clock. Until
+   * then, its computations run on the node's main thread.
    */
   #startsFromMs = -Infinity;
   #cancelTimer = (): void => {};
@@ -198,8 +200,8 @@ class Worker {
     const { program } = this.options;
     try {
       if (!existsSync(program)) throw new Error(`${program.href} is missing`);
-      // The worker gets neither the program's flags nor its environment, so it loads no modules that these name, and
-      // sees no tokens.
+      // The worker gets none of the program's flags, and of its environment only the path for shared libraries. So it
+      // preloads no modules, and sees no tokens.
       const child = fork(program, [WORKER_ARGUMENT], {
         execArgv: [`--max-old-space-size=${this.#heapMiB}`, ...(this.#isSmall ? ["--max-semi-space-size=4"] : [])],
         env: { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] },
@@ -247,7 +249,10 @@ class Worker {
     return fail("too-large", `the ${this.#running?.computation.name} needs more than ${limit} for this key; ${advice}`);
   }
 
-  /** Kills the worker process, and completes its running task with this outcome. Queued tasks get a new process. */
+  /**
+   * Kills the worker process, and completes its running task with this outcome. Queued tasks then get a new process, or
+   * run on the main thread if this one has failed to start.
+   */
   #end(outcome: Outcome<never>): void {
     if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
     this.#child = undefined;

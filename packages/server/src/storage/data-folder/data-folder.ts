@@ -42,8 +42,9 @@ export interface DataFolder {
 
 /**
  * Opens and locks the folder, and creates it if it does not exist. Rejects with a {@link DataFolderError} if another
- * process uses the folder, if it contains other files than Kvorum's, if its format or engine does not match, or if this
- * process may not write to it. The data in an existing folder is not changed in these cases.
+ * process uses the folder, if it has other files but no FORMAT file, if this release cannot read its format, if it was
+ * created for another engine, or if this process may not write to it. The data in an existing folder is not changed in
+ * these cases.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<DataFolder> {
   refuseWindows();
@@ -59,8 +60,8 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
       const format = (await readFormat(folder))?.format ?? FORMAT;
       if (format === 2) await refuseFormat2Holder(folder);
       const storagePath = join(folder, options.engine);
-      // Permissions are checked before the store opens, because it may mistake a file that it cannot open for a damaged
-      // one.
+      // A missing permission is reported before the store opens, because the store may mistake a file that it cannot
+      // open for a damaged one.
       const denied = await deniedIn(storagePath);
       if (denied !== undefined) throw denied;
       // Earlier releases, when run as root, have left files that the service's user cannot open. If this process runs
@@ -99,8 +100,8 @@ async function refuseForeign(folder: string): Promise<void> {
 }
 
 /**
- * Creates the FORMAT file if it is missing, then reads it and compares the engine. If two processes do this at the same
- * time, only one of them creates the file, and both read that one.
+ * Creates the FORMAT file if it is missing, and refuses the folder if that file names another storage engine. If two
+ * processes do this at the same time, only one of them creates the file, and both read that one.
  */
 async function settleFormat(folder: string, { engine, createdBy }: DataFolderOptions): Promise<void> {
   if ((await readFormat(folder)) === undefined) {

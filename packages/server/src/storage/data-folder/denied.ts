@@ -52,7 +52,8 @@ function adviceFor(code: string, path: string, folder: string): string {
 
 /**
  * Checks that this process may use a data folder, its engine's folder and the engine's files, without changing
- * anything. Returns the first problem. Tools that only read pass the flags `r`.
+ * anything. Returns an error for the first missing permission or read-only file system, and ignores other errors. Tools
+ * that only read pass the flags `r`.
  */
 export async function deniedIn(storagePath: string, flags: "r" | "r+" = "r+"): Promise<DeniedError | undefined> {
   const folder = dirname(storagePath);

@@ -22,8 +22,8 @@ export function isFormatLeftover(name: string): boolean {
 }
 
 /**
- * The version of a data folder's on-disk format that this release writes. Folders of earlier formats are migrated to
- * it.
+ * The version of a data folder's on-disk format that this release writes. Folders of earlier formats, back to
+ * {@link OLDEST}, are migrated to it.
  */
 export const FORMAT = 8;
 export const FORMAT_OF_RELEASE_02 = 4;
@@ -58,7 +58,7 @@ export interface Format {
   /** The folder's format number. If a migration has begun, it is the format from which the folder is being migrated. */
   readonly format: number;
   readonly engine: string;
-  /** Name and version of the program that created the folder. */
+  /** Name and version of the program that created the folder, or that last migrated it. */
   readonly createdBy: string;
 }
 
@@ -96,7 +96,7 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
   return read.data;
 }
 
-/** The storage engine whose files are in the folder. */
+/** The storage engine whose files are in the folder; undefined if there are none. */
 function engineIn(folder: string): string | undefined {
   if (existsSync(join(folder, "lmdb", LMDB_DATA_FILE))) return "lmdb";
   return ["MANIFEST", "LOCK"].some((name) => existsSync(join(folder, "log", name))) ? "log" : undefined;

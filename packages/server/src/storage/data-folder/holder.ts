@@ -15,8 +15,8 @@ const holder = z.object({ pid: z.int().min(1), host: z.string(), processes: z.st
 type Holder = z.infer<typeof holder>;
 
 /**
- * Writes the PID file for this process. If the disk has no space, the node starts without the file, and a process that
- * finds the folder locked can only say "in use by another process".
+ * Writes the PID file for this process. If that fails, as on a full disk, the node starts anyway, and a process that
+ * finds the folder locked cannot name it.
  */
 export async function writeHolder(folder: string): Promise<void> {
   const text = `${JSON.stringify(await thisProcess())}\n`;

@@ -1,6 +1,6 @@
 /**
- * Marks the folder of a member that has left its cluster as planned. All its data is with the other members, so scripts
- * may delete the folder: a new member needs an empty one.
+ * Marks the data folder of a member that has left its cluster at an operator's request. It has handed all its data to
+ * the other members, so scripts may delete the folder. A new member needs an empty one.
  */
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";

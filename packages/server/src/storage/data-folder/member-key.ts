@@ -41,8 +41,8 @@ export async function writeSecret(folder: string, name: string, text: string): P
   const temporary = join(folder, `${name}.tmp`);
   const file = await open(temporary, "w", PRIVATE_FILE.mode);
   try {
-    // When this runs as root, the new file gets the owner of the one that it replaces, rather than the folder's. An
-    // operator may have given just this file, such as a TLS key, to the service's user.
+    // When this runs as root and replaces another user's file, the new file gets that user as its owner, rather than
+    // the folder's. An operator may have given just this file, such as a TLS key, to the service's user.
     keepOwner(temporary, otherOwnerOf(join(folder, name)));
     await file.writeFile(`${text}\n`);
     await file.sync();

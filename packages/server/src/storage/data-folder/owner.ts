@@ -1,7 +1,7 @@
 /**
- * When Kvorum runs as root, it gives the files that it creates to the owner of their folder (I980). Otherwise one
- * command under `sudo` would leave files that the service's user cannot open. Users other than root cannot change a
- * file's owner, so nothing is done for them.
+ * When Kvorum runs as root in another user's folder, it gives the files that it creates to that user (I980), except in
+ * a shared folder such as /tmp. Otherwise one command under `sudo` would leave files that the service's user cannot
+ * open. Users other than root cannot change a file's owner, so nothing is done for them.
  */
 import { lchownSync, lstatSync, readdirSync, statSync, type Stats } from "node:fs";
 import { mkdir } from "node:fs/promises";
@@ -17,8 +17,9 @@ export type Owner = Pick<Stats, "uid" | "gid">;
 const STICKY = 0o1000;
 
 /**
- * If this process runs as root in another user's `folder`: that user, who should get the files that it creates there,
- * so that a node under that user can open them. Otherwise undefined.
+ * If this process runs as root, and `folder` or its file FORMAT belongs to another user: that user, who should get the
+ * files that it creates there, so that a node under that user can open them. Otherwise undefined, and also for a shared
+ * folder such as /tmp.
  */
 export function ownerFor(folder: string): Owner | undefined {
   // The owner of the file FORMAT is preferred to that of the folder. If the data folder is the top of a volume, it

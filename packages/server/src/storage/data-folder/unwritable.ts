@@ -15,8 +15,8 @@ export class UnwritableError extends Error {
 }
 
 /**
- * Returns an error with advice if `error`, or one of its causes, is a full disk or a missing permission. `role` names
- * the folder in the message, as in "the temporary directory".
+ * Returns an error with advice if `error`, or one of its causes, is a full disk, a missing permission or a read-only
+ * file system. `role` names the folder in the message, as in "the temporary directory".
  */
 export function unwritable(
   error: unknown,

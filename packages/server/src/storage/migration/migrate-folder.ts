@@ -34,8 +34,8 @@ export async function openMigrated(
   if (format === FORMAT) return await openStorage(storagePath, primitives, log);
   const isConverted = needsConversion(format);
   if (isConverted) log("info", "migrating the data directory", { folder: path, from: format, to: FORMAT });
-  // The FORMAT file is marked as migrating before anything is written, so that the earlier release refuses to open it.
-  // That release would mistake records of the new format for damage.
+  // The FORMAT file is marked as migrating before anything is written, so that the earlier release refuses to open the
+  // folder. That release would mistake records of the new format for damage.
   await markMigrating(path, format);
   // The first release, which ignores our kernel lock, may be starting on this folder at the same time. It writes a lock
   // file of its own and then reads FORMAT. So either this check finds that file, or that release sees that FORMAT is
@@ -57,7 +57,9 @@ export async function openMigrated(
   }
 }
 
-/** Migrates an existing folder on which no node runs. */
+/**
+ * Brings an existing data folder to the current on-disk format, without starting a node. No node may be running on it.
+ */
 export async function migrateFolder(data: string, log: Log, engine: Engine = "log"): Promise<void> {
   const folder = await openDataFolder(data, { engine, createdBy: "" });
   try {
@@ -81,7 +83,7 @@ function noteUpgrade({ storage }: OpenedStorage, format: number, primitives: Pri
 
 /**
  * Rewrites the folder's records of format 2 in the current format, and logs the progress. Returns false if some could
- * not be read, and so are still unconverted.
+ * not be read, and so are still unconverted. Rejects if a write fails, as on a disk that stays full.
  */
 async function convert(folder: DataFolder, opened: OpenedStorage, primitives: Primitives, log: Log): Promise<boolean> {
   const { path, storagePath } = folder;
