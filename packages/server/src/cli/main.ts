@@ -33,8 +33,8 @@ const services: Services = {
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
   const title = titleWithoutSecrets([process.argv0, ...process.execArgv, ...argv.slice(1)]);
-  // The title hides tokens from `ps`. Setting it overwrites the arguments in the process's memory, so their raw bytes
-  // are read first. They are needed later to detect arguments that are not UTF-8.
+  // The new process title hides tokens from `ps`. Setting it overwrites the arguments in the process's memory, so their
+  // raw bytes are read first. Those are needed later to refuse arguments that are not UTF-8.
   const bytes = title === undefined ? undefined : argumentBytes();
   if (title !== undefined) process.title = title;
   const io = Object.assign(processIo(), { argumentBytes: title === undefined ? argumentBytes : () => bytes });
@@ -115,8 +115,8 @@ function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: s
 
 /**
  * Whether a host name could not be resolved, or an address to listen on is not one of this machine's. While the machine
- * boots, that may only mean that the network is not up yet. That must exit as a failure, which systemd restarts, and
- * not as a wrong configuration, which it does not.
+ * boots, that may only mean that the network is not up yet. So the command must end with the exit code of a failure,
+ * after which systemd restarts it. After the exit code of a wrong configuration, systemd does not.
  */
 function isLateAddress(cause: unknown): boolean {
   return cause instanceof Error && "code" in cause && /^(EADDRNOTAVAIL|ENOTFOUND|EAI_AGAIN)$/.test(String(cause.code));

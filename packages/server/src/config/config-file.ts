@@ -15,7 +15,8 @@ const JSON_SPACE = /("(?:[^"\\\n]|\\.)*")|\u00a0|\/\/.*|\/\*[^]*?\*\//g;
 const LAST_COMMA = /("(?:[^"\\\n]|\\.)*")|,(?=\s*[\]}])/g;
 
 /**
- * Returns the file's settings by name, not yet validated. @throws ConfigError if the file is unreadable or malformed
+ * Returns the file's settings by name, not yet validated.
+ * @throws ConfigError if the file is unreadable or malformed
  */
 export function readConfigFile(path: string): object {
   let text: string;

@@ -39,13 +39,16 @@ export interface NodeConfig {
   readonly advertise: Address | undefined;
   readonly httpAdvertise: Address | undefined;
   readonly seeds: readonly Address[];
-  /** Host names by which HTTP clients may address this node besides its own, such as that of a load balancer. */
+  /**
+   * Host names by which HTTP clients may address this node besides its own, such as that of a load balancer. Requests
+   * for unknown public names are refused, as a protection against DNS rebinding.
+   */
   readonly httpHosts: readonly string[];
-  /** Origins of web pages that may use this node. */
+  /** The origins of other sites' web pages that may send HTTP requests to this node (CORS). */
   readonly corsOrigins: readonly string[];
   /**
-   * The number of partitions in the ring. If it is undefined, the node takes its cluster's number, or the default when
-   * it bootstraps a cluster.
+   * The number of partitions in the ring. It is set when a cluster is bootstrapped, to the default if this is
+   * undefined. A node that joins ignores it, and a restart fails if it differs from the cluster's number.
    */
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
@@ -71,9 +74,9 @@ export interface NodeConfig {
   readonly hintTtlMs: number;
   readonly slowRequestMs: number;
   /**
-   * After the node is told to stop, it keeps serving until clients have sent no HTTP request for this long, so that
-   * they can move to other nodes. Health checks and the like do not count. If requests keep coming, the node stops
-   * after a fixed multiple of this time.
+   * After the node is told to stop, or when it is about to leave its cluster, it keeps serving until clients have sent
+   * no HTTP request for this long, so that they can move to other nodes. Health checks and the like do not count. If
+   * requests keep coming, the wait ends after ten times as long.
    */
   readonly drainMs: number;
   readonly logFormat: LogFormat;

@@ -1,6 +1,6 @@
 /**
- * Converts the options of `open` to the configuration of a node. They are the settings of `kvorum start`, in camel
- * case.
+ * Converts the options of `open` to the configuration of a node. Each option is a setting of `kvorum start`, with its
+ * name in camel case.
  */
 import { ConfigError } from "./config-error.js";
 import type { Address } from "./address.js";
@@ -12,8 +12,8 @@ import type { NodeConfig } from "./node-config.js";
 import { settingNames, settingOf } from "./settings.js";
 
 /**
- * The settings of an embedded node. Durations are texts such as `200ms`, `10s` or `3h`. Addresses are `host:port`; port
- * 0 lets the system choose a free one.
+ * The settings of an embedded node. Durations are texts such as `200ms`, `10s` or `3h`. Addresses are `host:port`. In
+ * an address to listen on, port 0 lets the system choose a free one.
  */
 export interface NodeOptions {
   /** The data directory. It is created if it does not exist. Only one process at a time can open it. */
@@ -41,14 +41,17 @@ export interface NodeOptions {
    * directory bootstraps its own cluster.
    */
   readonly seeds?: readonly string[] | undefined;
-  /** Host names by which HTTP clients reach this node besides its own, such as a load balancer's. */
+  /**
+   * Host names by which HTTP clients reach this node besides its own, such as a load balancer's. Requests for unknown
+   * public names are refused, as a protection against DNS rebinding.
+   */
   readonly httpHosts?: readonly string[] | undefined;
   /** Origins of web pages that may use this node over HTTP, such as `https://app.example`. */
   readonly corsOrigin?: readonly string[] | undefined;
   readonly zone?: string | undefined;
   /**
-   * The node's capacity, as a whole number (default 1). With weight N, it gets N times the data of a node with weight
-   * 1.
+   * The node's capacity, as a whole number (default 1). With weight N, it gets about N times the data of a node with
+   * weight 1, but never more than one replica of each key.
    */
   readonly weight?: number | undefined;
   /**
@@ -61,7 +64,7 @@ export interface NodeOptions {
   readonly httpAdvertise?: string | undefined;
   /**
    * The number of partitions of the ring (default 256). Like `replicas`, the number of replicas of each key (N, default
-   * 3), it applies only to a new cluster.
+   * 3), it applies only to a new cluster. Opening an existing data directory with another number fails.
    */
   readonly partitions?: number | undefined;
   readonly replicas?: number | undefined;
@@ -70,7 +73,10 @@ export interface NodeOptions {
    * permanently.
    */
   readonly auth?: boolean | undefined;
-  /** Encrypts HTTP and the peer port with TLS, using `ca.crt`, `tls.crt` and `tls.key` from this directory. */
+  /**
+   * Encrypts HTTP, the DynamoDB API and the peer port with TLS, using `ca.crt`, `tls.crt` and `tls.key` from this
+   * directory.
+   */
   readonly tls?: string | undefined;
   /**
    * Also accepts connections without TLS, so that a running cluster can turn TLS on one node at a time. With this, an
@@ -86,19 +92,20 @@ export interface NodeOptions {
   readonly insecure?: boolean | undefined;
   /** The token with which a new node joins a cluster that requires authentication. */
   readonly joinToken?: string | undefined;
-  /** The storage engine of a new data directory (default `log`). */
+  /** The storage engine (default `log`). A data directory must always be opened with the engine that created it. */
   readonly engine?: Engine | undefined;
   /**
    * One memory budget for all caches and buffers: a number of bytes, or a text such as `512mb`; at least 64 MiB. The
    * index of keys needs additional memory. The default depends on the container's limit, or on the machine's memory.
    */
   readonly memory?: number | string | undefined;
-  /** The maximum size of a value: a number of bytes, or a text such as `4MiB`. */
+  /** The maximum size of a value that a client writes: a number of bytes, or a text such as `4MiB`. */
   readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
   /**
    * Limits the total size of a key's siblings, not counting the largest one. A write that adds a sibling is rejected if
-   * it would exceed this, or `valueBytesMax` if that is more. A second sibling is always allowed.
+   * it would exceed this, or `valueBytesMax` if that is more. This limit never rejects a second sibling, and the undo
+   * of a conflict's resolution may exceed it.
    */
   readonly siblingsBytesMax?: number | string | undefined;
   readonly gossipInterval?: string | undefined;

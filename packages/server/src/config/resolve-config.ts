@@ -54,8 +54,8 @@ export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, R
 export function checkedConfig(raw: ReadonlyMap<SettingName, RawSetting>): ResolvedConfig {
   const config = withReachableAddresses(toNodeConfig(parseSettings(raw)));
   refuseExposure(config);
-  // With --processes, which runs several nodes on this machine, --zone may be left out, because the machine's name is
-  // then the zone.
+  // With --processes, which runs several nodes on this machine, --zone may be left out, because the zone is then the
+  // value of --name.
   if (config.changesZone === true && raw.get("zone")?.origin === "default" && !raw.has("processes"))
     throw new ConfigError(`${raw.get("change-zone")?.origin} needs --zone, the zone to move this member to`);
   if (config.changesWeight === true && config.weight === undefined)
@@ -91,9 +91,10 @@ function parseSettings(raw: ReadonlyMap<SettingName, RawSetting>): Settings {
 }
 
 /**
- * Checks that the node has addresses to advertise, and fills in that for HTTP. If the peer port listens on a wildcard
- * address, such as 0.0.0.0, `advertise` must say where the others can reach it. If HTTP listens on a wildcard address
- * and `httpAdvertise` is not set, it becomes the advertised peer host with the HTTP port.
+ * Makes sure that the node advertises no wildcard address, such as 0.0.0.0, because others cannot connect to one. If
+ * the peer port listens on a wildcard address, `advertise` must say where the others can reach it. If HTTP does, and
+ * `httpAdvertise` is not set, that becomes the advertised peer host with the HTTP port.
+ * @throws ConfigError if no reachable address results
  */
 export function withReachableAddresses(config: NodeConfig): NodeConfig {
   const { listen, http, advertise = listen } = config;

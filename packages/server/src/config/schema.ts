@@ -1,6 +1,6 @@
 /**
- * Checks each setting with a zod schema, and converts the settings to the typed configuration of a node. Their names
- * are in settings.ts.
+ * Defines the allowed values of each setting as a zod schema, and converts the settings to the typed configuration of a
+ * node. The settings' names are in settings.ts.
  */
 import { existsSync } from "node:fs";
 import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf, WEIGHT_MAX } from "@kvorum/core/checks";
@@ -184,8 +184,8 @@ export const schema = z.strictObject({
 export type Settings = z.output<typeof schema>;
 
 /**
- * Converts the settings to the names that the code uses: `no-hints` becomes `hints: false`, and names of numbers end
- * with their unit.
+ * Converts the settings to the names that the code uses. For example, `no-hints` becomes `hints: false`, and the name
+ * of a duration ends with its unit, as in `drainMs`.
  */
 export function toNodeConfig(from: Settings): NodeConfig {
   return {

@@ -1,6 +1,7 @@
 /**
- * All settings of `kvorum start`: the name of each is its flag, its key in a configuration file and, in capitals after
- * `KVORUM_`, its environment variable. schema.ts says which values are allowed.
+ * All settings of `kvorum start`. A setting's name, such as `gossip-interval`, is its flag and its key in a
+ * configuration file, and gives the name of its environment variable (`KVORUM_GOSSIP_INTERVAL`). schema.ts says which
+ * values are allowed.
  */
 
 export interface Setting {

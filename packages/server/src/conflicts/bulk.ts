@@ -1,6 +1,6 @@
 /**
- * Resolves many conflicts by one rule, such as `newest`, a page of keys at a time, and undoes such a run. Each key is
- * resolved in the same way as by a person.
+ * Resolves many conflicts by one rule, such as `newest`, a page of keys at a time, and undoes such a run. Each key's
+ * resolution is written by `resolve`, like a person's, and so keeps the replaced versions for an undo.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { compareAge, formatDot, limits, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
@@ -55,8 +55,8 @@ export interface BulkResult extends Name {
   readonly why?: string;
   readonly decided?: WriteBack;
   /**
-   * Set instead of `decided`, the value that the rule has chosen, if that value is left out to keep the response small:
-   * together, the values of this page's results would exceed `limits.batchBytesMax`.
+   * Set if `decided`, the value that the rule has chosen, is left out to keep the response small: together, the values
+   * of this page's results would exceed `limits.batchBytesMax`.
    */
   readonly omitted?: true;
   /**
@@ -232,8 +232,8 @@ async function recordPage(
 export interface UndonePage {
   readonly undone: number;
   /**
-   * The number of keys that were left as they are: they have changed since the rule resolved them, or what the undo
-   * needs is no longer stored.
+   * The number of keys whose undo was refused, for example because they have changed since the rule resolved them, or
+   * because the versions to restore have expired or are no longer stored.
    */
   readonly changed: number;
   readonly cursor: string | null;
@@ -251,8 +251,9 @@ export async function undoRule(
 }
 
 /**
- * Undoes the resolutions in `done`, which is one page of the rule's run `id`. `cursor` names the next page, and is null
- * if this is the last. The run is then marked as undone in the history of resolutions.
+ * Undoes the resolutions in `done`, which is one page of the keys that the run `id` of a rule has resolved. A key that
+ * has changed since is left as it is. `cursor` names the next page. If it is null, this page is the last, and the run
+ * is marked as undone in the history of resolutions.
  */
 async function undoPage(
   keys: NodeKeys,

@@ -1,7 +1,7 @@
 /**
  * The computations of the conflict inbox (where people inspect and resolve conflicts) whose time grows with the size of
- * the values, and which therefore run in a worker process if they are large. Their results are bytes or small objects,
- * so that the node's own process need not parse them.
+ * the values, and which therefore run in a worker process if they are large. Large results, such as the comparison of
+ * the versions, are returned as bytes where possible, so that the node's own process need not parse them.
  */
 import {
   areCarried,
@@ -99,9 +99,9 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
 };
 
 /**
- * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES` under another
- * name. A computation's name selects its worker process, so a large resolution does not occupy the one that
- * applications' patches need.
+ * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES`, which belongs
+ * to the computations of writes that can have a worker process of their own (`writeComputations`). The copy does not,
+ * so a large resolution does not occupy the process that applications' patches need.
  */
 export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 

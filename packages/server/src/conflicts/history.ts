@@ -30,9 +30,9 @@ export interface Resolution {
   /** When the conflict was resolved, in milliseconds since the epoch. */
   readonly at: number;
   readonly by: string | null;
-  /** The bucket of the resolved keys; null if a rule was applied to all buckets. */
+  /** The bucket of the resolved keys; null in the entry for a rule's whole run, if that covered all buckets. */
   readonly bucket: string | null;
-  /** The resolved key; null if a rule resolved many keys. */
+  /** The resolved key; null in the entry for a rule's whole run over many keys. */
   readonly key: string | null;
   /** The sort key, if the resolved key is an item of an ordered bucket. */
   readonly sort?: string | undefined;
@@ -58,6 +58,7 @@ export interface Resolution {
   /**
    * Set if a client wrote the key between the read on which the resolution is based and the resolution itself, so that
    * both writes remain as siblings. Such a resolution cannot be undone, because an undo would lose that write (I1756).
+   * It is never set in a last-write-wins bucket, where the resolution replaces that write too.
    */
   readonly wasConcurrent?: true | undefined;
 }

@@ -65,7 +65,11 @@ export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: Inb
  */
 const LISTED_BYTES_MAX = 64 * 1024;
 
-/** Adds to each listed key the number of conflicts (*questions*) that its merge leaves for a person to resolve. */
+/**
+ * Adds to each listed key the number of conflicts (*questions*) that its merge leaves for a person to resolve. That
+ * number is null for a key that is not merged here, such as one that is binary or large, or in a bucket that `mayRead`
+ * denies.
+ */
 export async function withQuestions(
   keys: NodeKeys,
   page: InboxPage,
@@ -88,7 +92,10 @@ export async function withQuestions(
 }
 
 export interface OpenCounts {
-  /** The number of keys with several versions, whether or not these merge automatically. */
+  /**
+   * The number of keys with several versions, whether or not these merge automatically. A delete that conflicts with a
+   * value counts as a version. Keys whose conflict a person has postponed are left out of all these counts.
+   */
   readonly conflicts: number;
   /**
    * Of the keys with several versions, `undecided` counts those whose merge is known to leave a conflict that someone
@@ -112,8 +119,8 @@ export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
 
 /**
  * The value that an application's read would return for these concurrent versions of a key, so that a person who
- * resolves the conflict can see it. `versions` are the key's live values and the deletes that conflict with them.
- * Undefined if there are fewer than two, or if they are too large to merge.
+ * resolves the conflict can see it, with the number of conflicts that remain. `versions` are the key's live values and
+ * the deletes that conflict with them. Undefined if there are fewer than two, or if they are too large to merge.
  */
 export async function readAsPrograms(
   keys: NodeKeys,
@@ -151,8 +158,8 @@ export interface ShownConflict {
    */
   readonly carried: boolean;
   /**
-   * For each version, the writers who set its conflicting values. Undefined if there are fewer than two versions, or if
-   * they are too large to merge.
+   * For each version, the writers who set its conflicting values, or its own writer if the versions have no conflict at
+   * single paths. Undefined if there are fewer than two versions, or if they are too large to merge.
    */
   readonly parties: Parties | undefined;
   readonly reading: ShownValue | undefined;
@@ -165,8 +172,8 @@ export interface ShownConflict {
    */
   readonly merge: Uint8Array | undefined;
   /**
-   * Set if a delete is concurrent with edits: for each version, the JSON of its changes that the delete had not seen
-   * (see {@link RACED_EDITS}).
+   * Set if a delete is concurrent with edits, unless the versions are too large to merge: for each version, the JSON of
+   * its changes that the delete had not seen (see {@link RACED_EDITS}).
    */
   readonly edits: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];

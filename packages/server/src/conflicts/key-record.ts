@@ -33,7 +33,8 @@ interface Header extends Name {
   readonly resolutions: readonly Resolution[];
   /**
    * The context with which the last resolution was written, in base64url. It covers the versions that were shown to the
-   * person or rule that resolved them, and so tells an undo which ones to restore. It covers none if the key was new.
+   * person or rule that resolved them, and so tells an undo which ones to restore, unless `replacedAll` is set. It
+   * covers none if the key was new.
    */
   readonly shown: string;
   /**

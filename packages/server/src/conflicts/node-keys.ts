@@ -1,5 +1,6 @@
 /**
- * Reads and writes keys as promises, for HTTP requests that take several steps. All steps share the client's timeout.
+ * Reads and writes keys as promises, for work that takes several steps, such as the resolution of a conflict. The steps
+ * through one `NodeKeys` share one timeout, and `renewed` starts a new one.
  */
 import {
   EMPTY_STATE,
@@ -76,7 +77,10 @@ export interface KeyWrite {
   /** When the value expires, in milliseconds since the epoch. */
   readonly expiresAtMs?: number | undefined;
   readonly writer?: string | undefined;
-  /** The write's idempotency key, so that repeating it has no further effect. */
+  /**
+   * The write's idempotency key. A retry with the same one has no further effect, as long as the key's owners remember
+   * it (`limits.operationMemoryMs`).
+   */
   readonly operation?: string;
   /**
    * Set if this write is the save of a document, which stores an edited copy that was read earlier. The write's
@@ -99,7 +103,10 @@ export interface KeyWrite {
 }
 
 export interface SiblingsCall extends Pick<KeyWrite, "isOfTable"> {
-  /** The write's idempotency key, so that repeating it has no further effect. */
+  /**
+   * The write's idempotency key. A retry with the same one has no further effect, as long as the key's owners remember
+   * it (`limits.operationMemoryMs`).
+   */
   readonly operation: string;
   /**
    * A hash of the write's content, which detects an idempotency key that is reused for another write. It may be left

@@ -20,7 +20,7 @@ interface FindOptions extends ListOptions {
   readonly r?: string;
 }
 
-/** How long a search waits for an index that is being built, unless it has `--timeout`. */
+/** How long a search waits for an index that is being built, in milliseconds, unless `--timeout` is given. */
 const BUILD_WAIT_MS = 30_000;
 const RETRY_MS = 250;
 

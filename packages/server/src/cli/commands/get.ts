@@ -84,7 +84,7 @@ async function getContext(
   read: ReadOptions,
 ): Promise<ExitCode> {
   // Read the key as a document, because that gives a context with a prefix that identifies this read. A write of a
-  // document needs the prefix, and other writes accept such a context too.
+  // document needs the prefix, from which its idempotency key is derived. Other writes accept such a context too.
   const { context, version } = (await api.envelope(bucket, key, { ...read, document: true })).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
@@ -199,8 +199,8 @@ async function showSiblings(
 }
 
 /**
- * Suggests the `resolve` command that discards the least. Picking one whole version is the last choice, because it
- * discards the other versions' changes at all paths.
+ * Suggests the `resolve` command that discards the least. Picking one whole version discards the other versions'
+ * changes at all paths. So that is suggested only if the versions cannot be merged, or conflict as a whole.
  */
 function adviceFor(
   cli: Cli,

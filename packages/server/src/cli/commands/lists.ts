@@ -1,6 +1,6 @@
 /**
- * `keys` and `conflicts`: lists over the whole cluster, one page after another. If a page cannot be read, the command
- * fails: an incomplete list never looks complete.
+ * `keys` and `conflicts`: lists over the whole cluster, one page after another. So that an incomplete list never looks
+ * complete, the command fails if a page cannot be read, and `conflicts` warns if too few members have responded.
  */
 import type { ConflictViews } from "@kvorum/core";
 import { limits } from "@kvorum/core/checks";

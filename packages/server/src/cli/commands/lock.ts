@@ -166,8 +166,9 @@ async function run(
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     const why = isMissing ? "there is no such program; to run a shell command, use -- sh -c '…'" : messageOf(error);
     const detail = `cannot run ${printable(program)}: ${why}`;
-    // These are a shell's exit codes for a program that cannot be run. The code 1 is also that of a lock that is held,
-    // so with it a script would conclude that another holder is doing the work.
+    // These are a shell's exit codes for a program that is missing or cannot be run. The usual code for a failure, 1,
+    // would mislead: `kvorum lock` also exits with it if the lock is held, so a script would conclude that another
+    // holder is doing the work.
     const exit = (isMissing ? 127 : 126) as ExitCode;
     throw new CliError(exit, failedError("command-failed", "The command did not start", detail).problem);
   } finally {

@@ -1,7 +1,7 @@
 /**
  * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only
- * the versions that the person has seen: those that `--context` covers, or those that it shows now. Versions that are
- * written later remain.
+ * the versions that `--context` covers, or without that option those that it reads now. Versions that are written later
+ * remain, except in a last-write-wins bucket.
  */
 import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
@@ -158,8 +158,8 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     ? inbox.merge(name, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
-  // Drop `questions`, the number of remaining conflicts. `told` takes that field as the sign of a document write, and
-  // would then not tell the user about the remaining siblings.
+  // Drop `questions`, the number of remaining conflicts. `told`, which prints the outcome, takes that field as the sign
+  // of a document write, and would then not tell the user about the remaining siblings.
   const { questions: _, ...written } = stored;
   if (pick === "delete") await told(cli, options, "resolved: deleted", written, 0);
   else await told(cli, options, `resolved: ${shown.length} became one`, written);
@@ -223,8 +223,9 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
 
 /**
  * Turns the options into the user's choice. `--pick` and `--value` without `--context` are first confirmed at the
- * terminal. `stands` means that nothing is written, because the key has only one value and nothing else was chosen. A
- * concurrent delete is chosen by the index that follows that of the last value.
+ * terminal. `stands` means that nothing is written: the key has only one value, and the user has neither given a new
+ * one nor chosen between it and a delete. A concurrent delete is chosen by the index that follows that of the last
+ * value.
  */
 async function chosen(
   cli: Cli,

@@ -66,7 +66,10 @@ const precedence =
   'config file (gossip-interval = "200ms"). Flags\noverride the environment, and the environment overrides the ' +
   "file.";
 
-/** Adds a flag for each setting. Values are checked later, together with those from the environment and the file. */
+/**
+ * Adds a flag for each setting. The flags accept any text, because the settings' schema validates their values later,
+ * together with those from the environment and the config file.
+ */
 export function addSettings(command: Command, names: readonly SettingName[] = settingNames): Command {
   for (const name of names) {
     const { argument, help, fallback } = settingOf(name);

@@ -28,7 +28,8 @@ const CHANGES_MAX = 100;
 const LINES_MAX = 40;
 /**
  * When versions are compared, a line of up to this many characters is shown whole. In a longer one, long equal
- * stretches are cut to `CONTEXT_CHARS` at each end, and very long differing stretches are shortened too.
+ * stretches between or beside the differences are cut to `CONTEXT_CHARS` at each end. A differing stretch, or a line
+ * without any difference, is shortened only if it is very long.
  */
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;

@@ -16,26 +16,35 @@ export interface Version extends SiblingView {
   /** This version deletes the key. */
   readonly deleted: boolean;
   readonly bytes: number;
-  /** The writers who set this version's conflicting values. */
+  /**
+   * The names of the writers who set this version's conflicting values. If the versions have no conflict at single
+   * paths, it names the version's own writer.
+   */
   readonly setBy?: readonly string[];
   /**
-   * What this version has changed in the value that its writer had read. Set only if the version is concurrent with a
-   * delete.
+   * The changes of this version that a concurrent delete had not seen. Missing if there is no such delete, or if the
+   * changes are too large.
    */
   readonly edits?: readonly Change[];
 }
 
 export interface Conflict extends Name {
-  /** The causal context that covers all versions in `siblings`. */
+  /** The causal context that covers all versions in `siblings`. It may be null if the key has no version. */
   readonly context: string | null;
-  /** The key's concurrent versions, the oldest first. */
+  /** The key's values, and the deletes that conflict with them, the oldest first. */
   readonly siblings: readonly Version[];
   readonly kind: ContentKind;
   readonly state?: string;
   readonly carried?: boolean;
-  /** What applications read for the key. Set only where a delete is concurrent with several values. */
+  /**
+   * The value that applications read for the key, which the dialog offers as a choice. The node sends it unasked only
+   * if a delete is concurrent with several values.
+   */
   readonly reading?: { readonly value?: string; readonly isDocument: boolean };
-  /** The three-way merge of the versions. Null if they cannot be merged, so that only a whole version can be chosen. */
+  /**
+   * The three-way merge of the versions. Null if only a whole version can be chosen, as when one of them is a delete or
+   * binary data, or they are too large.
+   */
   readonly merge: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
   readonly assigned: { readonly to: string; readonly note: string } | null;
@@ -78,13 +87,22 @@ export interface Decision {
 export interface Decided {
   /** The id by which the resolution can be undone. */
   readonly id: string;
-  /** Whether the resolution can be undone. False if it was concurrent with another write. */
+  /**
+   * False if the resolution was concurrent with another write, which an undo would lose. Even if this is true, the undo
+   * is refused once the key has changed again.
+   */
   readonly undoable: boolean;
-  /** The number of versions that were written after the user saw the conflict. They remain as siblings. */
+  /**
+   * The number of values that the key has besides the resolution's own. They come from writes that the user had not
+   * seen, and remain as siblings.
+   */
   readonly newer: number;
-  /** The number of conflicts that remain. It is 0 if the key's versions now merge automatically. */
+  /**
+   * The number of conflicts that the key still has. It is 0 if the key has one version now, or if its versions merge
+   * automatically. Missing if the node could not compute it.
+   */
   readonly questions?: number;
-  /** The causal context after the write. `siblings` is the number of versions that the key has now. */
+  /** The causal context after the write. `siblings` is the number of values that the key has now, without deletes. */
   readonly context: string;
   readonly siblings: number;
 }
@@ -95,8 +113,8 @@ export interface Unmerged {
 }
 
 /**
- * How long to wait for the response when a conflict's resolution is undone. It is long, because an undo takes one write
- * for each version that it brings back, and the node limits only the time of each write.
+ * How long to wait for the response when a conflict's resolution is undone. It is long, because an undo takes several
+ * reads and writes, the more the larger the replaced versions are, and the node limits only the time of each step.
  */
 const UNDO_MS = 300_000;
 
@@ -127,8 +145,8 @@ export class InboxApi {
   }
 
   /**
-   * Stores the merge of the versions that were shown. If they conflict, it returns the reason and the conflicting paths
-   * instead.
+   * Stores the merge of the versions that were shown. With `prefer`, the newest change wins where changes conflict. If
+   * conflicts remain, nothing is stored, and it returns the reason and the conflicting paths instead.
    */
   async merge(
     name: Name,
@@ -158,7 +176,7 @@ export class InboxApi {
     return { id: resolution.id, undoable: resolution.undoable, ...written };
   }
 
-  /** Undoes a resolution. Returns the number of versions that it has brought back. */
+  /** Undoes a resolution. Returns the number of values that it has brought back, which does not include deletes. */
   async undo(name: Name, id: string): Promise<number> {
     const path = pathOf(name, "/undo");
     const undone = await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id }, 200, UNDO_MS);

@@ -63,7 +63,8 @@ function isEnded(lines: string | null): boolean {
 /**
  * The value for the menu's choice "join", which resolves a conflict by keeping what all versions have there. For a
  * text, that is each version's lines, one version after the other, without versions that are repeated or unchanged. For
- * JSON, it is the elements of their lists. Undefined if there is nothing to join.
+ * JSON, it is the first conflicting list, followed by the elements that only the other lists have. Undefined if there
+ * is nothing to join.
  */
 function together(part: Part, kind: MergeView["kind"]): string | undefined {
   if (kind === "json") return part.joined;

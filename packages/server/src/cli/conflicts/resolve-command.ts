@@ -6,8 +6,8 @@ import type { Name } from "../../rest-client/table-names.js";
 
 /**
  * The text of a `kvorum resolve` command for a key, with its causal context, for the user to copy. `way` is the option
- * that says how to resolve it, such as `--pick 1`. It is empty if the user has not seen the versions yet, and so cannot
- * have chosen.
+ * that says how to resolve the conflict, such as `--pick 1`. `way` is empty if the user has not seen the versions yet,
+ * and so cannot have chosen.
  */
 export function resolveCommand(
   cli: Pick<Cli, "command">,

@@ -81,7 +81,8 @@ export class Resolving {
       text = await answers.aside(() => edited(text, merge.kind === "json" ? ".json" : ".txt", answers.io.env));
       const result = resultOfDraft(text, merge, versions);
       const why = result.ok ? this.#itemProblem("text" in result.choice ? result.choice.text : undefined) : result.why;
-      // Ask again if the text is unchanged, because leaving the editor without saving must not count as a resolution.
+      // If the text is unchanged, ask for confirmation, because the user may have left the editor without saving in
+      // order to cancel.
       if (why === undefined && text === draft) {
         const answer = await answers.ask("The file is unchanged.\nEnter saves the result as it is · q back > ");
         if (answer !== "") return undefined;
@@ -112,7 +113,8 @@ export class Resolving {
 
   /**
    * Why `json` is not a valid item of a DynamoDB table. Undefined if it is one, or if the key does not belong to a
-   * table. `json` is undefined if the user has taken a stored version as it is, which needs no check.
+   * table. The item's key and size are left for the node to verify. `json` is undefined if the user has taken a stored
+   * version as it is, which needs no check.
    */
   #itemProblem(json: string | undefined): string | undefined {
     const why = this.isItem && json !== undefined ? attributesProblem(json) : undefined;

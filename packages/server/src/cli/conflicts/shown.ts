@@ -1,6 +1,6 @@
 /**
- * Determines from a causal context which of a key's current versions the user has seen. `resolve` then chooses among
- * these, and keeps versions that were written later.
+ * Determines from a causal context which of a key's current versions the user has seen, so that `resolve` chooses only
+ * among these, and not among versions that were written later.
  */
 import { clockJson, peekContext } from "@kvorum/core";
 import { nodeText, withoutReadName } from "@kvorum/client/internal";

@@ -23,7 +23,8 @@ const LOOK_MS = 200;
 const UNKNOWN_LOOKS = 5;
 /**
  * How many times `link add` and `link resync` poll for the link to connect, before they report its status anyway.
- * Together the polls take longer than the longest pause between the link's attempts to connect.
+ * Together the polls take longer than the longest pause between the link's attempts to connect, unless the other site
+ * has been refusing the link, which makes those pauses much longer.
  */
 const CONNECTING_LOOKS = 25;
 

@@ -1,4 +1,4 @@
-/** The reads and writes that the client's lock needs, sent over HTTP. */
+/** Implements the reads and writes of the client library's distributed lock over HTTP, for `kvorum lock`. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
 import { consistentCommand, entityTag, MERGE_PATCH_TYPE, versionOfTag } from "@kvorum/core/checks";
@@ -59,8 +59,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
       // Check the bucket again, because it may have been deleted while we waited for the lock. This write would then
-      // recreate it as eventually consistent. Only an empty bucket can be made strongly consistent, so it could hold no
-      // lock until the written key expires.
+      // recreate it as eventually consistent. Only an empty bucket can be made strongly consistent, so nobody could
+      // take a lock in this one until the written key has expired.
       if (ifVersion === undefined) await makeConsistent(api, bucket);
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
@@ -108,8 +108,8 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
 }
 
 async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
-  // The token may lack the permission to read the settings. If the bucket is then not strongly consistent, `versionOf`
-  // notices that a response has no ETag.
+  // The token may lack the permission to read the bucket's settings, and the lock is then tried anyway. If the bucket
+  // is not strongly consistent, its responses have no ETag, and `versionOf` fails the command.
   const config = await api.bucket(bucket).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
   });

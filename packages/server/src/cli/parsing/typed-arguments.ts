@@ -13,7 +13,7 @@ const PATH = /[<[](dir|file|path|destination)[>\]]/;
 
 /**
  * Makes a command accept the choices of its options and arguments in upper or lower case, and `~` for the home
- * directory in its paths.
+ * directory in those that take a single path.
  */
 export function takeAsTyped(command: Command, { env }: Io): void {
   for (const each of [...command.options, ...command.registeredArguments]) {

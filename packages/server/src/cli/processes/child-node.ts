@@ -102,15 +102,18 @@ export class ChildNode {
 
 /**
  * The seeds of the node at `index`, among all nodes that one command runs. Before there is a cluster, the first node
- * has none, and bootstraps it. Afterwards every node has the others as seeds, so none bootstraps again, even if it has
- * lost its data directory.
+ * has none, and bootstraps it. Afterwards every node has the others as seeds, so that none of several nodes bootstraps
+ * again, even if it has lost its data directory.
  */
 export function seedsAmong(peers: readonly string[], index: number, isFounded: boolean): readonly string[] {
   if (isFounded) return peers.filter((_, other) => other !== index);
   return index === 0 ? [] : peers.slice(0, 1);
 }
 
-/** Whether the node ended for a reason that a restart cannot fix: its arguments, or its data directory. */
+/**
+ * Whether the node ended for a reason that a restart cannot fix: a wrong configuration, or a fault of its data
+ * directory or storage.
+ */
 export function isForGood({ code }: ChildNodeEnd): boolean {
   return code === exitCodes.usage || code === exitCodes.storage;
 }

@@ -27,7 +27,8 @@ export interface ProcessPlan extends ChildNodePlan {
 
 /**
  * The path of the file that marks the cluster as bootstrapped. `start --processes` creates it once all its members have
- * been ready, and from then on none of them bootstraps a cluster.
+ * been ready. From then on the first member gets seeds too, so that it does not bootstrap a second cluster if it loses
+ * its data directory (`seedsAmong`).
  */
 export function foundedFile(data: string, name: string): string {
   return join(data, `${name}.founded`);

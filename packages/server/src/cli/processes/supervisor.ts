@@ -18,8 +18,9 @@ import type { StopRequest } from "../../terminal/stop-request.js";
 export interface SupervisorOptions {
   readonly plans: readonly ProcessPlan[];
   /**
-   * The file that marks the cluster as bootstrapped. The supervisor creates it when all members have been ready, so
-   * that after a later start none of them bootstraps a second cluster.
+   * The file that marks the cluster as bootstrapped. The supervisor creates it when all members have been ready. At
+   * later starts the first member then gets seeds too, so that it does not bootstrap a second cluster if it has lost
+   * its data directory.
    */
   readonly foundedFile: string;
   /** The log for the supervisor's own events, in the same format as the members' logs. */
