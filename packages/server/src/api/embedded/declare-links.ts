@@ -8,8 +8,9 @@ import { linkError } from "./link-options.js";
 import type { LinkAccess } from "./link-access.js";
 
 /**
- * Creates or updates the links in `orders`, by name. `isAlone` says that this node is its cluster's only member. An
- * update is then awaited too, because it needs no other node.
+ * Creates or updates the links in `orders`, by name. It waits until new links exist, while existing ones are updated in
+ * the background. If this node is its cluster's only member (`isAlone`), it waits for the updates too, because they
+ * need no other node.
  * @throws ConfigError for an invalid link, or KvorumError if the cluster cannot make an awaited change now.
  */
 export async function declareLinks(
@@ -17,7 +18,7 @@ export async function declareLinks(
   orders: ReadonlyMap<string, StandingOrder>,
   isAlone: boolean,
 ): Promise<void> {
-  // All links are checked before the first is changed, so that an invalid one leaves none half applied.
+  // All links are checked before any is changed, so that an invalid one fails the call while nothing is changed yet.
   const due = [];
   for (const [name, order] of orders) {
     const change = await access

@@ -80,8 +80,8 @@ export class LinkAccess {
 
   /**
    * Emits a process warning for each link that has stopped replicating, once for each link and state. The states are
-   * `blocked`, as after a rejected token, and `diverged`, after one site has gone back to older data. Local writes
-   * still succeed in both, so a program that never asks for the status would not notice.
+   * `blocked`, as after a rejected token, and `diverged`, after one site has gone back to older data. Neither state
+   * makes local writes fail, so a program that never asks for the status would not notice.
    */
   warnOfHalts(): void {
     if (this.closed.aborted) return;

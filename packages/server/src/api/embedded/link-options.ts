@@ -39,7 +39,7 @@ export interface LinkOptions {
   readonly insecure?: boolean | undefined;
   /**
    * Allows linking buckets that already have keys, so that the data of both sites is merged. It applies only when the
-   * link is first made, so the program can pass it at every start.
+   * link is first made, so the program can pass it at every start. It cannot be combined with `readOnly`.
    */
   readonly merge?: boolean | undefined;
 }

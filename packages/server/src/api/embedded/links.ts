@@ -17,7 +17,7 @@ export interface LinkResyncOptions {
   /**
    * Repairs a link in the state `diverged`, in which it stops after one site has gone back to older data, as by a
    * restore. The data of both sites is kept. So a key that one site has deleted comes back from the other if its
-   * tombstone has already been garbage-collected.
+   * tombstone has already been garbage-collected. A read-only link refuses this option.
    */
   readonly merge?: boolean | undefined;
 }
@@ -82,8 +82,8 @@ export class EmbeddedLinks {
   /**
    * Makes the two sites of a link compare all keys again. It resolves without waiting for the other site, even if that
    * is offline; {@link wait} tells when the comparison is done.
-   * @throws KvorumError `link-refused` if the link is `diverged` (one site has gone back to older data) and `merge` is
-   * not set.
+   * @throws KvorumError `link-refused` if, for example, the link is `diverged` (one site has gone back to older data)
+   * and `merge` is not set.
    */
   async resync(name: string, options: LinkResyncOptions = {}): Promise<LinkStatus> {
     checkCall("resync", name, options, ["merge"]);

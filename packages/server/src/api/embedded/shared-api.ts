@@ -1,7 +1,7 @@
 /**
- * If a program has opened its embedded node with a grant, this applies the limits of the grant's user to its requests,
- * such as how many may run at once. So one user cannot take more than a fair share of the node (decision 93).
- * Permissions are checked before this, in guarded-api.ts.
+ * If a program has opened its embedded node with a grant, this applies the limits of the grant's user to its reads,
+ * writes, lists and watches, such as how many may run at once. So one user cannot take more than a fair share of the
+ * node (decision 93). Permissions are checked before this, in guarded-api.ts.
  */
 import { systemClock, type EmbeddedApi } from "@kvorum/client/internal";
 import {

@@ -1,14 +1,14 @@
 /**
- * Holds back requests until this member has caught up with the others' metadata. While it was down or paused, it may
- * have missed a change to a token, a table or a bucket's settings (I445).
+ * Holds back requests, for a limited time, until this member has caught up with the others' metadata. While it was down
+ * or paused, it may have missed a change to a token, a table or a bucket's settings (I445).
  */
 import type { Needs, Reply } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 
 /**
- * Whether the request must wait until this member has fetched the metadata that it missed while it was down or paused.
- * Routes that need no permission or only `observe`, such as health checks, metrics and the cluster's status, never
- * wait: an operator needs them most when the member can reach no other.
+ * Whether the request must first give this member time to fetch the metadata that it missed while it was down or
+ * paused. Routes that need no permission or only `observe`, such as health checks, metrics and the cluster's status, do
+ * not wait for that: an operator needs them most when the member can reach no other.
  */
 export function mustWait({ api }: Exchange, needs: Needs): boolean {
   return needs !== "nothing" && needs !== "observe" && !api.node.isCaughtUp();

@@ -44,8 +44,9 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
 }
 
 /**
- * Requires the permission on all buckets, for requests that may show or change keys of any.
- * @throws ProblemError if the client lacks it on any
+ * Requires the permission `right` on all buckets. This is for requests that may show or change keys of any bucket, such
+ * as the list of the most requested keys.
+ * @throws ProblemError if the client lacks the permission, or has it only on some buckets
  */
 export function requireAll(exchange: Exchange, right: Right): void {
   if (!hasAll(exchange, right))

@@ -128,8 +128,9 @@ function refuseConditions({ method, headers }: IncomingMessage): void {
 }
 
 /**
- * Checks the request's credential against the route's permissions, and sets `exchange.caller`. A client without a valid
- * token learns nothing: it gets the same response for every path, bucket and key.
+ * Rejects a request whose credential lacks the permissions that its route needs, and otherwise sets `exchange.caller`.
+ * On a route that needs a credential, a client without a valid one gets the same response for every path, bucket and
+ * key, so it cannot learn which exist. Routes that need `nothing` are not checked.
  */
 function authorize(exchange: Exchange, entry: RouteFacts, isConfirmed: boolean): void {
   const { api, request } = exchange;

@@ -19,8 +19,8 @@ export type EventSource = () => object | Promise<object | undefined>;
 /** How often the data of the console's server-sent events is computed anew, and sent if it has changed. */
 const TICK_MS = 1_000;
 /**
- * At every this many ticks (the checks for changed events, one a second), a console page that gets no event gets an
- * empty comment as a heartbeat. The page would otherwise consider the node unreachable.
+ * How often a console page is sent a heartbeat, in ticks of one second. The heartbeat is an empty comment, and is left
+ * out if the page gets an event in that tick. Without it, the page would consider a quiet node unreachable.
  */
 const SIGN_OF_LIFE_TICKS = 2;
 /**

@@ -139,8 +139,8 @@ export class Exchange extends HttpExchange<RestContext> {
   }
 
   /**
-   * Requires a further permission, which the route needs only with certain parameters. `path` is the route's path, for
-   * the log of denials.
+   * Requires a permission that the route does not declare, because it depends on the request's parameters or on the
+   * table that it names. `path` is the route's path, for the log of denials.
    * @throws ProblemError if the caller lacks the permission
    */
   needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {

@@ -23,8 +23,8 @@ const EXCESS = {
   parts: "members and elements",
 };
 /**
- * How many schema violations or unknown fields an error message lists, and how many characters of each field's name it
- * shows.
+ * An error message lists at most this many schema violations, or unknown fields, and only counts the rest. It shortens
+ * each field's name to `NAME_CHARS_MAX` characters.
  */
 const NAMED_MAX = 5;
 const NAME_CHARS_MAX = 80;

@@ -7,7 +7,7 @@ import { z } from "zod";
 import { LIFETIME } from "../../config/duration.js";
 import { ProblemError } from "./problem.js";
 
-/** The schema of a `ttl`: a number, which `seconds` checks, or a duration such as "30m". */
+/** The schema of a `ttl`: a number of seconds that fits the schema `seconds`, or a duration such as "30m". */
 export function lifetime<S extends z.ZodType<number>>(seconds: S): z.ZodUnion<[S, z.ZodString]> {
   return z.union([seconds, z.string().regex(LIFETIME)], 'expected a number of seconds, or a duration such as "30m"');
 }

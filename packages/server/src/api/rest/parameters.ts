@@ -27,7 +27,8 @@ export interface QuorumParameters {
   readonly explain: boolean;
   /**
    * What a read returns if there are several versions: all of them, their merge, the merge as a document, only the
-   * newest, or an error.
+   * newest, or an error. The last two do not apply if the client asks for the envelope, which lists all siblings. For a
+   * write, only `document` is allowed, which writes the value as a document.
    */
   readonly siblings: SiblingsAnswer;
   /**
@@ -37,12 +38,15 @@ export interface QuorumParameters {
    */
   readonly rebase: boolean;
   /**
-   * Set for the read and the write of a read-modify-write update that waits for its turn among the key's other updates.
-   * It is 0 for the first attempt, and after that the milliseconds for which the update has been losing races against
-   * concurrent writes.
+   * Set for the read and the write of a read-modify-write update. It is 0 for the first attempt, and after that the
+   * milliseconds for which the update has been losing races against concurrent writes. Once an update has lost, the
+   * node queues the key's updates, so that they take turns.
    */
   readonly lostForMs: number | undefined;
-  /** The dot of the one sibling that the write of a document edits, instead of the merge of all siblings. */
+  /**
+   * If set, a document's write edits only the sibling with this dot, and leaves the other siblings in place. Otherwise
+   * it edits the merge of all siblings.
+   */
   readonly only: string | undefined;
   readonly touch: boolean;
   readonly restore: boolean;
@@ -143,7 +147,7 @@ export function quorumParametersOf(
   checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
   // `lostFor` marks a request as part of a read-modify-write update. Even a read then needs the permission to write,
-  // because it takes a turn among the key's updates, and makes other writers wait.
+  // because if several updates compete for the key, it takes a place in their queue, and makes the others wait.
   if (quorum.lostForMs !== undefined)
     exchange.needs("write", bucket, "/v1/kv/:bucket/:key", { key: keyNamesOf(exchange.api, target).key });
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
@@ -200,9 +204,9 @@ function onlyOf(query: Query): string | undefined {
 }
 
 /**
- * Whether the write skips validation by the bucket's JSON Schema, as `restore=true` asks for a value from a backup.
- * That needs the permission `configure`, with which the caller could remove the schema anyway. For other callers, the
- * parameter has no effect.
+ * Whether a put may skip validation by the bucket's JSON Schema, as `restore=true` asks for a value from a backup. That
+ * needs the permission `configure`, with which the caller could remove the schema anyway. The parameter has no effect
+ * for other callers, or on the write of a document (`siblings=document`).
  */
 export function isRestore({ caller }: Exchange, query: Query, bucket: string): boolean {
   return flag(query, "restore", false) && caller.may("configure", bucket);

@@ -125,8 +125,8 @@ const SAME_WRITE = "with the same Idempotency-Key another attempt is the same wr
 
 function detailOf({ code, detail: said, effect }: Problem, method: string | undefined, takesKey: boolean): string {
   const isChange = changesSomething(method);
-  // The node's advice to lower `r` is removed for writes other than PATCH. A plain PUT or a DELETE ignores that
-  // parameter, and if it has to read, it uses its bucket's quorum.
+  // A plain PUT or a DELETE ignores the parameter `r`, and uses its bucket's quorum if it has to read. So the node's
+  // advice to lower `r` is removed. That goes by the method alone: of the methods that write, only PATCH keeps it.
   const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
   // An administrative change, such as one of a bucket's settings, takes no idempotency key, and its error already says
@@ -138,7 +138,8 @@ function detailOf({ code, detail: said, effect }: Problem, method: string | unde
 
 /**
  * The body of an error response. `effect` says whether a write may have happened, so it is left out for methods that
- * change nothing. `takesKey`: whether the route reads an `Idempotency-Key`.
+ * change nothing. `takesKey` says that the route accepts an `Idempotency-Key`. Only then does a write that has missed
+ * its quorum, and may still take effect, get the advice to retry with the same key.
  */
 export function problemDocument(
   problem: Problem,

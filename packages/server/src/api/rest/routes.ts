@@ -33,7 +33,10 @@ export interface Route {
    * path, rejects all grants.
    */
   readonly reach?: (target: Target) => Reach;
-  /** The name under which the route's requests are counted in the metrics; undefined if they are not counted. */
+  /**
+   * The name under which the route's requests are counted in the metrics. If it is undefined, they are not counted, and
+   * they also skip the queue that limits how many requests begin in one turn of the event loop.
+   */
   readonly operation: Operation | undefined;
   handle(exchange: Exchange, target: Target): void;
 }

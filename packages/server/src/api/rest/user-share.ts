@@ -50,8 +50,9 @@ export function inTurn<T>(
   api.node.shares.inTurn(caller, { ...work, timeoutMs, hangup: connection.hangup }, reply, (answer, waitedMs) => {
     const go = (): void => run(timeoutMs - waitedMs, answer, waitedMs);
     if (work.writes === 0 || waitedMs === 0) return go();
-    // The process may have been paused during the wait, and the client may have given up. So the node checks a write
-    // that has waited, and may refuse it, since it could otherwise take effect long after its call has ended (I1142).
+    // The process may have been paused during the wait. If so, the node refuses the write if its client has
+    // disconnected or a bucket was deleted meanwhile, since it would otherwise take effect long after its call has
+    // ended (I1142).
     api.node.attempts.screenWrite(exchange.requester, (refusal) => (refusal === undefined ? go() : answer(refusal)));
   });
 }
@@ -68,8 +69,8 @@ export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): vo
 }
 
 /**
- * Checks a value against the size limit of the caller's grant. Ordinary writes are checked by `writing` in
- * key-calls.ts. This is for the others, such as the resolution of a conflict.
+ * Rejects a value that is above the size limit of the caller's grant. This is for writes that do not go through
+ * `writing` in key-calls.ts, which applies that limit itself, such as the resolution of a conflict.
  * @throws ProblemError if the value is too large
  */
 export function checkValueBytes({ caller }: Exchange, value: Uint8Array): void {

@@ -20,8 +20,8 @@ const CHUNK_BYTES = 256;
 const STEP_BYTES = 16 * 1024;
 /**
  * The limit for bytes that were received but that the library `ws` has not yet delivered as a message. It allows for
- * one nearly complete message, the next chunk from the socket, and the overhead of both. The bytes already delivered
- * for the current frame are added to it. Beyond that, the connection is closed.
+ * one nearly complete message, the next chunk from the socket, and the overhead of both. The limit rises by the bytes
+ * that were already delivered for the current frame of the peer protocol. A client that exceeds it is disconnected.
  */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
 /** The size of the header of a short WebSocket frame from a client. */

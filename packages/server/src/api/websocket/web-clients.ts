@@ -134,8 +134,9 @@ export class WebClients {
         // WebSocket message.
         stallTimeoutMs: Infinity,
       },
-      // Unlike the peer port's handler, this one has no `challenge` and no `markers`. Those produce messages for other
-      // members, which must never be sent to a WebSocket client.
+      // Unlike the peer port's handler, this one has no `challenge`, which asks a member to prove that it has the
+      // cluster's key, and no `markers`, which tell a member to take its snapshot for a backup. Those messages are for
+      // members, and must never be sent to a WebSocket client.
       handler: {
         admit: (hello, certified, own, remote) =>
           hello.role === "client" ? handler.admit(hello, certified, own, { ...remote, connectionsMax }) : ONLY_CLIENTS,

@@ -18,8 +18,8 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const piece = z.strictObject({
   bytes: z.int().nonnegative(),
   /**
-   * The SHA-256 of this piece (a range of a member's file) before encryption, which a restore compares with what it has
-   * read.
+   * The SHA-256 of this piece before encryption. A restore computes it again from the bytes that it has read, and
+   * rejects the piece if the two differ.
    */
   sha256,
   /** The path of the piece's file in the backup destination. */
@@ -40,7 +40,8 @@ const fileHead = {
   name: z.string().regex(BACKUP_FILE_NAME),
   /**
    * Identifies the contents of a file that never changes again, such as a closed segment of the log. Other files have
-   * none. The next backup sends the id to the member, which then leaves the file out.
+   * none. If the stored file is still intact, the next backup can send the id to the member, which then leaves the file
+   * out.
    */
   id: z.string().optional(),
 };
@@ -73,7 +74,10 @@ const partitionGroup = z.strictObject({
 const backup = z.strictObject({
   format: z.literal([1, 2, CATALOG_FORMAT]),
   createdBy: z.string(),
-  /** When the backup began, in ms since the epoch. It contains every write that was acknowledged before. */
+  /**
+   * When the backup began, in ms since the epoch. A backup that has all members contains every write that was
+   * acknowledged before then. One that lacks members may miss some (coverage.ts).
+   */
   at: z.int().positive(),
   /**
    * The number by which backups are sorted by age. It is `at`, or one more than the highest `order` in the destination
@@ -145,8 +149,8 @@ export function bytesOf(contents: Backup): number {
 }
 
 /**
- * Lists the catalog files of all backups, oldest first. In each entry, `name` is the backup's name, not the file's
- * path.
+ * Lists the catalog files of all backups, sorted by the time in their names, the earliest first. In each entry, `name`
+ * is the backup's name, not the file's path.
  */
 export async function listCatalogs(store: BackupStore): Promise<readonly ListedFile[]> {
   return (await store.list(CATALOGS_FOLDER))
@@ -156,7 +160,7 @@ export async function listCatalogs(store: BackupStore): Promise<readonly ListedF
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The names of all backups, oldest first. */
+/** The names of all backups, sorted by the time in the name, the earliest first. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
   return (await listCatalogs(store)).map(({ name }) => name);
 }

@@ -7,16 +7,17 @@ import type { Judged, Place, Trouble } from "./place.js";
 export interface Wish {
   /**
    * Use the newest backup up to this time, in ms since the epoch, that has enough replicas of each partition and shows
-   * one moment. A backup of exactly this time is used even if it fails those tests (it is `torn` or a `fragment`), as
-   * long as it has a member to restore.
+   * one moment (see `orFlawed` for when there is none). A backup of exactly this time is used even if it is `torn` or a
+   * `fragment`, as long as it has a member to restore.
    */
   readonly at?: number | undefined;
   /** Fail if there is no backup of exactly the time `at`, instead of using an older one. */
   readonly isExact?: boolean;
   readonly cluster?: string | undefined;
   /**
-   * What to do if no backup is rated `whole` or `partial`. If set, use the newest whose snapshots are not of one moment
-   * (`torn`), or else the newest with too few replicas of some partitions (`fragment`). If not set, fail.
+   * Allows a flawed backup if none is rated `whole` or `partial`, where the search would otherwise fail. It then uses
+   * the newest whose snapshots are not of one moment (`torn`), or else the newest with too few replicas of some
+   * partitions (`fragment`).
    */
   readonly orFlawed?: boolean;
 }

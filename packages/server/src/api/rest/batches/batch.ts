@@ -179,7 +179,7 @@ export class Batch {
     // operation's index. This cannot collide with the keys that clients send, which contain no line break.
     const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
     // A null context says that the client's read found nothing, like an empty header `Kvorum-Context`. In a strongly
-    // consistent bucket a null is ignored, because all reads there return a null context.
+    // consistent bucket a null is ignored, because reads there have no context, even if they find a value.
     const context = fields.context === null && !isRegister(id) ? "" : (fields.context ?? undefined);
     const headers = { ...contextOf(context, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);

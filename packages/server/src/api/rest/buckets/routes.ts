@@ -123,8 +123,9 @@ function remove(exchange: Exchange, target: Target): void {
 }
 
 /**
- * Deletes one page of a bucket's keys, and responds with a cursor. To empty the bucket, the client repeats the request
- * with that cursor until none is returned.
+ * Deletes one page of a bucket's keys, and responds with how many deletes succeeded and failed, and with a cursor. To
+ * empty the bucket, the client repeats the request with that cursor until none is returned. The cursor also moves past
+ * keys whose delete has failed.
  */
 function empty(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);

@@ -22,7 +22,10 @@ export function plan(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Starts the departure of a member. That member first gives its data to the others, and then stops by itself. */
+/**
+ * Starts the departure of a member, and responds without waiting for it. That member first gives its data to the
+ * others, and only then leaves the cluster.
+ */
 export function leave(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<ChangeView>(

@@ -1,7 +1,7 @@
 /**
  * `GET /v1/conflicts/:bucket/:key/export`: a key's siblings, each with its `history`, which is the vector clock and
  * change record that a merge needs. `PUT /v1/conflicts/:bucket/:key` accepts this form, so that a copy merges as the
- * original does (I638).
+ * original does (I638). If the histories cannot be computed, the siblings are exported without them.
  */
 import { compareAge, mergeSettingsOf, valued } from "@kvorum/core";
 import { exportedVersions } from "../../../values/exported-versions.js";

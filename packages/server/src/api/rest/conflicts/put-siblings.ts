@@ -30,9 +30,9 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     );
   const key = idempotencyKeyOf(headers["idempotency-key"], api.limits);
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
-  // The body may hold siblings as large as one value of the configured maximum size plus `valueBytesCeiling`, the
-  // highest limit that can be set for the other siblings together. Two more values' worth is for their merge metadata
-  // (`history`). The factor 1.5 is for base64 and JSON.
+  // The body must have room for all siblings that a key can hold: one value (`valueBytesMax`), and other siblings of up
+  // to `valueBytesCeiling` in total, which is the highest limit that can be configured for them. The size of two more
+  // values is allowed for their merge metadata (`history`). The factor 1.5 is for base64 and JSON.
   const bytesMax = Math.ceil(1.5 * (3 * api.limits.valueBytesMax + limits.valueBytesCeiling));
   order(
     exchange,

@@ -182,8 +182,9 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
     throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
   }
   if (value === undefined) return { delete: true };
-  // The value is decoded and encoded anew, which gives `utf8` for any valid text. So text that the client has sent in
-  // base64 has the same form as the key's versions, with which it is compared.
+  // The value is decoded and encoded anew, which gives `utf8` for any valid text, even if the client has sent it in
+  // base64. The key's versions have that form too, so a version with the same value is recognized, and its content type
+  // is kept unless the client gives one.
   return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
 }
 

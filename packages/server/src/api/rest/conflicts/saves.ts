@@ -1,6 +1,7 @@
 /**
  * Runs the saves of documents that the console sends to the route for resolving conflicts. A save writes an edited
- * document, and is identified by the read that it is based on. So it applies once, however often it is sent (I1680).
+ * document, and is identified by the random prefix in the context of the read that it is based on (named-reads.ts). So
+ * it applies once, however often it is sent (I1680). A save whose context has no such prefix does not come here.
  */
 import { createHash } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";

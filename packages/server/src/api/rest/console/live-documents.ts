@@ -9,7 +9,8 @@ import type { EventSource } from "../events.js";
 
 /**
  * The timeout for counting the cluster's conflicts, and so how long a count waits for a member that seems to be up but
- * does not respond. It also caps the part of the pause between two counts that depends on the first one's duration.
+ * does not respond. It is also the most by which a slow count delays the next one. The number of conflicts adds a
+ * further delay.
  */
 const COUNT_MS = 4_000;
 const REST = { factor: 10, msPerKey: 0.2 };

@@ -130,8 +130,8 @@ function answerNothing(
 }
 
 /**
- * The response headers of a write. They include how many values the key has now, so that the client can notice a
- * conflict.
+ * The response headers of a write. They include how many values the write's coordinator now has for the key, so that
+ * the client can notice a conflict. Other replicas may have siblings that the coordinator has not seen.
  */
 export function writtenHeaders(done: PutDone, questions: number | undefined): OutgoingHttpHeaders {
   const headers = causalHeaders(done);

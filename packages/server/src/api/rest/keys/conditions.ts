@@ -22,7 +22,7 @@ export function matchOf(name: "If-Match" | "ifMatch", text: string): "any" | rea
 }
 
 /**
- * Parses a request's conditional headers. Whether the bucket supports them is checked later, by the node.
+ * Parses a request's conditional headers. This checks only their syntax, and not whether the bucket supports them.
  * @throws ProblemError for a malformed header.
  */
 export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: IncomingHttpHeaders): Conditions {

@@ -49,10 +49,10 @@ export function putBytesMax({ limits }: RestContext, contentType: string | undef
 }
 
 /**
- * Checks the headers of a document's put, alone or in a batch, and returns a function that builds the write from the
- * body.
- * @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed save,
- * which is a body with both the new value and the `base` that was edited.
+ * Returns a function that builds a document's write from the body of its put, which may be part of a batch. The put is
+ * a *save* if its content type says that the body has both the new value and the `base` that was edited.
+ * @throws ProblemError if the context or the conditions do not suit this kind of put, as for a save without a context.
+ * The returned function throws one for a save with a malformed body.
  */
 export function documentPut(
   api: RestContext,
@@ -166,8 +166,8 @@ function notShown(error: unknown): MergedRead {
 }
 
 /**
- * Responds to a document's write whose condition has failed. The error carries the current document and its context, so
- * that the client can try again without another read.
+ * Responds to a document's write whose condition has failed. The error carries the key's current context and, if the
+ * key has a value, the current document, so that the client can try again without another read.
  */
 async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Problem, got: Got): Promise<void> {
   const merge = await mergeOf(exchange.api, foundIn(exchange.api, bucket, got), "document", "item");

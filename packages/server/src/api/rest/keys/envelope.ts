@@ -71,8 +71,9 @@ export function siblingsOf(primitives: Primitives, { body, merging }: Got): read
 }
 
 /**
- * The deletes in a read's state that conflict with its values: those that a value's writer had not seen, although it
- * had read a write that they remove.
+ * The deletes in a read's state that conflict with its values. A delete conflicts with a value if that value's writer
+ * had read a version which the delete removes, but had not seen the delete. So a write that creates the key anew
+ * conflicts with no delete.
  */
 export function deletesOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   if (body.length === 0) return [];

@@ -69,8 +69,8 @@ export function writing(
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
   // A purge is a delete that also erases the key's history, the replaced values that nodes keep for a while. A strongly
-  // consistent key has none. Any other purge gets an idempotency key if the client sent none, because the flag that
-  // marks a delete as a purge is stored with that idempotency key.
+  // consistent key has no history, so there it is an ordinary delete. Elsewhere a purge gets a random idempotency key
+  // if the client sent none, because the flag that marks a delete as a purge is stored with its idempotency key.
   const purge = isRegister(id) ? undefined : quorum.purge;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
   // `document.attempt` is set for a document's update (`rebase=true`) if the key's owner must find out by itself

@@ -31,7 +31,7 @@ import type { EnvelopeDocument } from "./envelope.js";
 export interface MergeOrder {
   /** The versions that have a value, in the order of the response's siblings. */
   readonly versions: readonly Sibling[];
-  /** The deletes that are concurrent with `versions`. Only `siblings=document` reports them as conflicts. */
+  /** The deletes that conflict with `versions`. They are passed only for `siblings=document`, which reports them. */
   readonly deletes?: readonly Sibling[];
   readonly rules: MergeRules;
   readonly form: MergedForm;
@@ -51,7 +51,8 @@ export interface MergeOrder {
 export interface MergedRead {
   /**
    * The HTTP status. 300 means that the versions conflict or cannot be merged, so that there is no single value to
-   * return. 404 means that a DynamoDB table's item is deleted.
+   * return. A JSON document (`siblings=document`) gets 200 despite conflicts, because it shows the newest value of
+   * each. 404 means that a DynamoDB table's item is deleted.
    */
   readonly status: 200 | 300 | 404;
   readonly questions: number;
@@ -101,7 +102,10 @@ interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
   readonly value: Json;
   readonly open: readonly OpenPath[];
   readonly unmerged?: string | undefined;
-  /** Computes the versions' common ancestor, followed for each version by the list of paths that it has changed. */
+  /**
+   * Computes the merge's details for the envelope, as a list. Its first element is the versions' common ancestor. Each
+   * further one belongs to one version, and lists the paths that this version has changed.
+   */
   readonly history?: () => readonly (Json | undefined)[];
 }
 

@@ -18,8 +18,9 @@ export interface Found {
 }
 
 /**
- * Starts the merge of a read's siblings. Undefined if there is nothing to merge: the key has no value, or it has a
- * single version and the response `shows` only the value. The promise may reject with a `NodeFailure`.
+ * Starts the merge of a read's siblings. Undefined if there is nothing to merge: the key has no value, or the response
+ * `shows` only the value and there is a single version, with no delete to merge it with. The promise may reject with a
+ * `NodeFailure`.
  */
 export function mergeOf(
   { node, primitives, tables }: RestContext,
@@ -38,7 +39,10 @@ export function mergeOf(
 
 export interface MergedItem {
   readonly fields: MergedFields;
-  /** The HTTP status that a read of this key alone would have. */
+  /**
+   * The item's HTTP status: 200 if there is one value to show, 300 if its versions conflict or were not merged so that
+   * there is none, and 404 if the key has no value.
+   */
   readonly status: 200 | 300 | 404;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Puts a random *read name* before each causal context of a document that the API returns, and removes it when the
- * context comes back. The name serves as the idempotency key of the write that is based on that read, so that a resend
- * applies only once (decision 109).
+ * Puts a random *read name* before the causal context of a document that the API returns, and removes it when the
+ * context comes back. If the PUT that is based on that read has no idempotency key, the name serves as one, so that a
+ * resend applies only once (decision 109). No name is added while a member may run release 0.6.
  */
 import {
   contextText,
@@ -26,8 +26,8 @@ export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
 }
 
 /**
- * Prefixes the causal context `token` with a new read name, a random ID by which a resent write from that read is
- * recognized. An empty context, as in a strongly consistent bucket, stays empty.
+ * Prefixes the causal context `token` with a new read name from {@link nameOfRead}, by which a resent write from that
+ * read is recognized. An empty context, as in a strongly consistent bucket, stays empty.
  */
 export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
   return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);

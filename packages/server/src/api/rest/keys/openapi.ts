@@ -43,8 +43,9 @@ const asEnvelope = {
 };
 const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
 /**
- * The content of a response that either is the envelope (the JSON with all siblings of a key) or has the schema `name`.
- * Client generators parse a response as its first media type, so that type lists both schemas.
+ * Describes a response whose body is either the envelope (the JSON with all siblings of a key) or JSON with the schema
+ * `name`. The two have different media types, but generated clients parse every response as the first type that is
+ * listed. So the first type allows both schemas.
  */
 const orEnvelope = (name: "ExplainedWrite" | "Problem", type = "application/json") => ({
   [type]: { schema: { anyOf: [referenceTo("Envelope"), referenceTo(name)] } },

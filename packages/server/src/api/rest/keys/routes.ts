@@ -137,7 +137,10 @@ interface NamedWrite extends Write {
   readonly names: KeyNames;
 }
 
-/** Parses and checks everything in a write request except its body. */
+/**
+ * Parses what PUT, PATCH and DELETE have in common: the key, the query parameters, the conditions and the headers in
+ * `WriteHeaders`. The content type, the expiry and the body are left to each method's handler.
+ */
 function writeOf(exchange: Exchange, target: Target): NamedWrite {
   const { api, request } = exchange;
   const names = namesOf(exchange, target);

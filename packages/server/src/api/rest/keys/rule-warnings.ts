@@ -1,6 +1,7 @@
 /**
  * Warns an HTTP client if a merge rule of the bucket does not fit the value that it has written. The warning goes into
- * the response's header `Kvorum-Warning`, and into the log if it is new (I1482).
+ * the response's header `Kvorum-Warning`, and into the log if it is new (I1482). To save CPU, very large values are not
+ * checked, and in a busy bucket only some are.
  */
 import type { PutCommand, PutDone } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";

@@ -147,7 +147,10 @@ export const envelope = z.object({
   trace: trace.optional(),
 }) satisfies z.ZodType<EnvelopeDocument>;
 
-/** The response to a PUT, PATCH or DELETE with `explain=true`. */
+/**
+ * The response to a PUT, PATCH or DELETE with `explain=true`. A document's write that asks for the envelope (the JSON
+ * with all siblings) gets the trace in that instead.
+ */
 export const explainedWrite = z.object({
   value: z.string().optional().meta({ description: "After a PATCH: the new value" }),
   context: z.string().nullable(),

@@ -1,4 +1,4 @@
-/** Reads the headers of a PUT, PATCH or DELETE: the context, the idempotency key, and the expiry. */
+/** Reads the headers of a PUT, PATCH or DELETE, such as the context, the idempotency key, the writer and the expiry. */
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
 import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, writerProblem } from "@kvorum/core";
@@ -63,8 +63,9 @@ export function writeHeadersOf(exchange: Exchange): WriteHeaders {
 }
 
 /**
- * The content type that is stored with the value and returned by reads; `application/octet-stream` if the request has
- * none. Undefined if it is the default that curl sends with `-d`, so that the type is then guessed from the value.
+ * The content type of a PUT's value, which is `application/octet-stream` if the request has none. Undefined if it is
+ * the default that curl sends with `-d`, which says nothing about the value. The caller then guesses the type from the
+ * value, or uses JSON for a document.
  */
 export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits): string | undefined {
   const type = headers["content-type"];
@@ -85,8 +86,9 @@ export function mediaTypeOf(headers: IncomingHttpHeaders): string {
 }
 
 /**
- * Rejects any `Kvorum-Context` but `current` on a PATCH. A patch always applies to the current value, but its client
- * might expect the context to act as a condition.
+ * Rejects any `Kvorum-Context` but `current` on a patch or a touch (a change of only the expiry). These always apply to
+ * the current value, but their client might expect the context to act as a condition. This is not called for a PATCH
+ * that resolves conflicts.
  */
 export function refuseContext(headers: IncomingHttpHeaders): void {
   if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
@@ -119,8 +121,8 @@ function expiresOf(text: string | readonly string[]): number {
 
 /**
  * Parses the header `Kvorum-Changes`. With `unknown`, the value is stored without a change record, so merges do not
- * know which paths it has changed. Without the header the result is undefined, and the node computes that record as
- * usual.
+ * know which paths it has changed. Without the header the result is undefined, and the node decides whether the version
+ * needs a change record, and computes it.
  */
 export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
   if (text === undefined) return undefined;

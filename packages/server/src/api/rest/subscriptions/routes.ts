@@ -21,8 +21,8 @@ const REPORT_BYTES_MAX = 1024 * 1024;
 
 export const subscriptionRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/subscriptions", needs: "observe", operation: undefined, handle: list },
-  // The next two routes also need the permission `list`, unless the subscription follows a single key. That is checked
-  // later, when the subscription's key is known.
+  // The next two routes also need the permission `list`, unless the subscription follows a single key, because its
+  // changes reveal which keys exist. The node checks that, since it knows what a stored subscription follows.
   { method: "PUT", path: PATH, needs: "read", operation: undefined, handle: open },
   { method: "POST", path: `${PATH}/changes`, needs: "read", operation: undefined, handle: work },
   { method: "DELETE", path: PATH, needs: "configure", operation: undefined, handle: remove },

@@ -27,8 +27,9 @@ const DEFINITION = "/v1/tables/:name/definition";
  */
 const DEFINITION_BYTES_MAX = 512 * 1024;
 
-// These routes declare only that they need a valid `token`, and their handlers check the permissions. Permissions apply
-// to the table's name, which may be too long for the usual check of a bucket's name. Grants give no access to tables.
+// These routes declare only that they need a valid `token`, which rules out grants. Their handlers check the
+// permissions on the table's name. The check before the handler could not do that, because it accepts only a valid
+// bucket name, and a table's name may be longer.
 export const tableRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },

@@ -27,9 +27,9 @@ function watch(exchange: Exchange, target: Target): void {
   const form = mergedFormOf(query);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
   exchange.needs(rightsToWatch(scope), scope.bucket, PATH, keysToWatch(scope));
-  // The stream calls this repeatedly, because the token may be revoked, or the cluster may begin to require tokens,
-  // while the stream is open. For a grant, this checks only that it is still valid, and does not verify its signature
-  // again.
+  // The stream calls this repeatedly, and ends once it returns false: the token may be revoked, or the cluster may
+  // begin to require tokens, while the stream is open. A grant is only asked whether it is still valid. Its signature
+  // was verified when the request arrived, and is not verified again.
   const isAllowed = (): boolean =>
     caller.isGrant === true
       ? caller.isValid
