@@ -68,8 +68,8 @@ export async function withPauses<T>(steps: Steps<T>): Promise<T> {
 
 /**
  * Runs a computation, such as a merge, in a worker process if its input is large and the node has workers. Otherwise it
- * runs on the main thread, where {@link paced} shares the time with other work. The computation must be listed in
- * runtime/workers/computations.ts.
+ * runs on the main thread. On a node with workers, {@link paced} decides when it begins, so that it does not starve
+ * other work. The computation must be listed in runtime/workers/computations.ts.
  * @throws NodeFailure
  */
 export function computed<Input, Result>(

@@ -31,8 +31,9 @@ const REFUSED_IN_A_TURN = 48;
 /** Queued requests are held back while new connections keep being accepted, but for at most this long at a time. */
 const ACCEPTING_MS = 250;
 /**
- * If the process has been accepting connections for longer than this, it also pauses reading the requests of other
- * members, which otherwise bypass the queue of requests.
+ * If the process has been accepting connections for longer than this, a connection on which another member sends
+ * anything but gossip is not read for a while. Such requests bypass the queue of requests, and could alone keep the
+ * process too busy to accept.
  */
 const CROWDED_MS = 10;
 /**
@@ -74,6 +75,7 @@ class RequestQueue {
   turn = 0;
   /**
    * How many connections were accepted, plus how many requests have begun after waiting in this queue, since the start.
+   * After a pause of the process, the node watches this count to tell whether it is still working through the backlog.
    */
   taken = 0;
   readonly watch = new FloodWatch();
@@ -92,8 +94,8 @@ class RequestQueue {
 
   /**
    * Whether the queue has been busy for so long that a client which closes its connection before its request begins has
-   * probably given up. The request's own time in this queue does not show that, because the operating system does not
-   * say how long the connection had waited to be accepted.
+   * probably given up. Such a request is then not run. The request's own time in this queue does not show that, because
+   * the operating system does not say how long the connection had waited to be accepted.
    */
   get isBehind(): boolean {
     return this.#busySinceMs !== undefined && performance.now() - this.#busySinceMs > BRIEF_MS;
@@ -101,7 +103,8 @@ class RequestQueue {
 
   /**
    * Whether the process has been accepting new connections in every turn of the event loop for longer than
-   * {@link CROWDED_MS}, which shows that many are waiting.
+   * {@link CROWDED_MS}, which shows that many are waiting. The reading of other members' requests then pauses, to leave
+   * time for accepting.
    */
   get isCrowded(): boolean {
     return this.#acceptingSinceMs !== undefined && performance.now() - this.#acceptingSinceMs > CROWDED_MS;

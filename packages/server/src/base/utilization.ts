@@ -1,6 +1,6 @@
 /**
- * Measures how busy this process's event loop is. In a busy process, saving CPU time matters more than a few
- * milliseconds of latency.
+ * Measures how busy this process's event loop is. A busy process briefly delays HTTP requests and disk writes to handle
+ * them in larger batches, because saving CPU time then matters more than a little latency.
  */
 import { performance } from "node:perf_hooks";
 

@@ -28,8 +28,8 @@ export interface Services {
    */
   readonly startCommand: readonly [string, ...string[]];
   /**
-   * Waits until the nodes of the local cluster that `kvorum dev` has started serve as one cluster. Returns false if
-   * this takes longer than `patienceMs`.
+   * Waits until each node that `kvorum dev` has started sees the others up, agrees with them on the ring, moves no
+   * data, and can read with a quorum. Returns false if this takes longer than `patienceMs`.
    */
   untilServing(urls: readonly string[], patienceMs: number, token?: string, env?: Io["env"]): Promise<boolean>;
   runNode(config: RunConfig, log: Log): Promise<RunningNode>;
@@ -97,7 +97,10 @@ export class Cli {
     return !this.io.stdout.columns && Number.isInteger(asked) && asked > 0 ? asked : widthOf(this.io.stdout);
   }
 
-  /** The token with which the command authenticates, and its TLS settings, from the options or the environment. */
+  /**
+   * The token with which the command authenticates (see {@link tokenFor}), and the TLS settings from `--tls` or
+   * `KVORUM_TLS`.
+   */
   credentials(options: ClientOptions): { readonly token: string | undefined; readonly tls: TlsOptions | undefined } {
     const path = options.tls ?? typedPath(this.io.env["KVORUM_TLS"] ?? "");
     const token = this.tokenFor(options);
@@ -136,7 +139,8 @@ export class Cli {
     // table's name.
     const silenceMs = timeout === undefined ? SILENCE_MS : silenceAfter(Math.max(timeout, limits.requestTimeoutMs));
     const credentials = this.credentials(options);
-    // With --url the user has chosen this very node, so there is no failover to another member.
+    // With --url the user has chosen this very node, so there is no failover to another member, unless the command
+    // enables it later with `keepToCluster`.
     const findOther =
       options.url === undefined
         ? (url: string) => this.#otherMember(url, clusterOf(this.io.env, url), credentials)
@@ -212,7 +216,10 @@ export class Cli {
     return undefined;
   }
 
-  /** The token that is sent to the node that the options name; undefined if the user has given and saved no token. */
+  /**
+   * The token to send to the node that the options name. It is the first of `--token`, `KVORUM_TOKEN`, the token that
+   * `kvorum login` has saved for the URL, and the local node's administrator's token. Undefined if there is none.
+   */
   tokenFor(options: ClientOptions): string | undefined {
     const { env } = this.io;
     const given = options.token?.trim() ?? (env["KVORUM_TOKEN"]?.trim() || savedToken(env, urlOf(this.io, options)));
@@ -251,7 +258,7 @@ export function addCommand(program: Command, name: string, description: string):
   return program.command(name).description(description).version(version);
 }
 
-/** Adds a command that connects to a cluster, with the {@link ClientOptions}. */
+/** Adds a command that connects to a cluster, with the {@link ClientOptions} other than `--timeout`. */
 export function addClientCommand(program: Command, name: string, description: string): Command {
   return addCommand(program, name, description)
     .option("--url <url>", `the HTTP address of any node (default: KVORUM_URL, or ${DEFAULT_URL})`)

@@ -1,6 +1,6 @@
 /**
- * What an incremental backup need not download again: the pieces of each member's newest backup that the destination
- * still has.
+ * What an incremental backup need not download again: the stored byte ranges (pieces) of each member's newest backup
+ * that the destination still has. Only a backup of the same cluster, with the same encryption keys, can be reused.
  */
 import type { Held } from "../node/snapshot-port.js";
 import { BrokenBackupError, type StreamedFile } from "../node/read-backup.js";
@@ -33,8 +33,8 @@ export class HeldFiles {
 
   /**
    * Collects the stored pieces that a new backup can reuse, from the newest of `backups` that includes the member. A
-   * file's pieces are taken from its start, up to the first that is missing or damaged, whose problem is added to
-   * `faults`, or up to the number that `piecesToKeep` allows.
+   * file's pieces are taken from its start, up to the first that cannot be restored, whose problem is added to
+   * `faults`, or up to the number that `piecesToKeep` allows so that the file does not become too fragmented.
    */
   static async of(place: Place, backups: readonly Cataloged[], member: string, faults: string[]): Promise<HeldFiles> {
     const newest = backups.findLast(({ backup }) => backup.members.some(({ name }) => name === member));
@@ -74,8 +74,9 @@ export class HeldFiles {
   }
 
   /**
-   * What the request for a snapshot tells the member to leave out: the ids of the files that the destination has whole,
-   * and the sizes and checksums of the stored pieces of all other files.
+   * What the request for a snapshot tells the member to leave out: the ids of the closed files that the destination has
+   * whole, and the sizes and checksums of the stored pieces of the files without an id. Closed files beyond
+   * {@link HAVE_MAX} are not mentioned, so the member sends them again.
    */
   get told(): Held {
     const files = [...this.#files.values()];

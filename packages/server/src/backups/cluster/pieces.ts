@@ -18,9 +18,9 @@ export const PIECES_MAX = 100;
  */
 export const SPARE_PIECES = 50;
 /**
- * For each this many bytes of a member's finished log files, a backup may store them in one more separate piece before
- * it uploads files again to join their pieces. So the large pieces of a member with a high write rate are not uploaded
- * twice.
+ * For every 16 MiB of a member's closed files, a backup may have one extra piece (stored byte range) beyond
+ * {@link SPARE_PIECES}, before it uploads files again to join their pieces. So the large pieces of a member with a high
+ * write rate are not uploaded twice.
  */
 export const SPARE_BYTES = 16 * 1024 * 1024;
 

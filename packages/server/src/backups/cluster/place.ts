@@ -1,7 +1,7 @@
 /**
  * What a backup destination (a `Place`) really holds. A catalog only says what was stored once: since then a lifecycle
  * rule, a disk or a person may have removed, archived or changed its files. So listing, pruning, restoring and the next
- * backup all check the files through this class.
+ * backup all ask this class which of those files can still be restored.
  */
 import { encryptedBytes } from "./age/age-file.js";
 import {
@@ -36,13 +36,19 @@ export interface Trouble {
 
 /** A backup together with its rating, based on which of its files can be restored now. */
 export interface Judged extends Cataloged, Coverage {
-  /** The members whose files are all present and intact. */
+  /**
+   * The members that can be restored now: none of their files was found to be gone, damaged, unreadable or archived.
+   */
   readonly members: readonly string[];
   /**
-   * The members that were not backed up, and those whose files have since been lost or damaged, each with the reason.
+   * The members that were not backed up, and those with a file that is now gone, damaged, unreadable or archived, each
+   * with the reason.
    */
   readonly missing: readonly Trouble[];
-  /** Whether files of some members have been lost or damaged since the backup was taken. */
+  /**
+   * Whether some member that was backed up cannot be restored now, because one of its files is gone, damaged,
+   * unreadable, or in an archive tier of S3.
+   */
   readonly isDamaged: boolean;
 }
 

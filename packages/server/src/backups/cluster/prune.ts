@@ -14,7 +14,8 @@ const ABANDONED_MS = 24 * HOUR_MS;
 
 /**
  * How many backups to keep. `keep` counts the newest backups. `keepHourly` and `keepDaily` count the most recent hours
- * and days that have a backup, and keep the last backup of each.
+ * and days that have a backup, and keep the last backup of each. More may be kept, because a less complete backup never
+ * displaces a more complete one.
  */
 export interface Retention {
   readonly keep?: number | undefined;

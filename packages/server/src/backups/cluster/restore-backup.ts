@@ -1,6 +1,7 @@
 /**
- * Creates data directories from a backup in a {@link BackupStore}, for one member or for all. Every piece is compared
- * with its checksum in the catalog before a directory is completed.
+ * Creates data directories from a backup in a {@link BackupStore}, for one member or for all. The restore fails if a
+ * downloaded piece does not match its checksum in the catalog. A member that rejoins its running cluster gets an empty
+ * directory, for which nothing is downloaded.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
 import { basename, join } from "node:path";
@@ -66,7 +67,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
 
 /**
  * Runs `read`, and meanwhile keeps a note in the destination's `running/` that lists the backup's stored files, so that
- * other processes do not prune them (I963).
+ * other processes do not prune them (I963). They are unprotected if the note cannot be written, or once it is a day
+ * old.
  */
 async function holding<T>({ store, found }: RestoreBackupOptions, read: () => Promise<T>): Promise<T> {
   const needs = piecesOf(found.backup).map(({ stored }) => stored);

@@ -14,7 +14,10 @@ export interface S3Settings {
    * machine.
    */
   readonly keys: { accessKeyId: string; secretAccessKey: string; sessionToken?: string } | undefined;
-  /** The URL of an S3-compatible server, if Amazon's is not used. */
+  /**
+   * The URL of an S3-compatible server, from the environment. Without it, the server is the one that the AWS profile
+   * names, if that is read, or else Amazon's.
+   */
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   /** The certificate authorities to trust, in PEM format, from `AWS_CA_BUNDLE`. */
@@ -69,7 +72,8 @@ function certificatesIn(path: string): string {
 }
 
 /**
- * Creates an S3 client. Each call reads the profile and the credentials again, so a new client picks up renewed ones.
+ * Creates an S3 client. Credentials that do not come from the environment are looked up again for each client, so a new
+ * client picks up renewed ones.
  */
 export async function createS3Client(settings: S3Settings): Promise<S3Client> {
   const { keys, endpoint, region, readsProfile } = settings;
@@ -102,9 +106,10 @@ export async function createS3Client(settings: S3Settings): Promise<S3Client> {
 type Handler = Pick<S3Client["config"]["requestHandler"], "handle">;
 
 /**
- * Creates the S3 client's HTTP handler, which sends each request directly or through an HTTP proxy's tunnel. It
- * interprets HTTPS_PROXY, HTTP_PROXY and NO_PROXY as links between sites do (I1177). The choice is made for each
- * request, because its host may be the bucket's or that of Amazon's token service.
+ * Creates the S3 client's HTTP handler, which sends each request directly or through an HTTP proxy's tunnel.
+ * HTTPS_PROXY and HTTP_PROXY name the proxy, and NO_PROXY the hosts that bypass it, by the same rules as for
+ * replication links to other clusters (I1177). The choice is made for each request, because its host may be the
+ * bucket's or that of Amazon's token service.
  */
 function handlerFor({ ca, env }: S3Settings): Handler {
   const direct = handlerWith(undefined, new HttpsAgent({ keepAlive: true, ...(ca && { ca }) }));

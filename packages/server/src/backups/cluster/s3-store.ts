@@ -29,8 +29,8 @@ import type { BackupStore, ListedFile } from "./store.js";
 /** The backoff before each retry of a request. */
 const PAUSES_MS: readonly number[] = [250, 500, 1_000, 2_000, 4_000];
 /**
- * S3 errors that are worth a retry although their status is 400 or 403. After `RequestTimeTooSkewed`, the SDK adjusts
- * the time with which it signs requests, so the retry can succeed.
+ * S3 errors that are worth a retry, although their 4xx status usually means that a retry would fail too. After
+ * `RequestTimeTooSkewed`, the SDK adjusts the time with which it signs requests, so the retry can succeed.
  */
 const PASSING = new Set(["RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted", "RequestTimeTooSkewed"]);
 const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
@@ -41,7 +41,7 @@ const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshR
  */
 const UNARCHIVED_MS = 89 * 86_400_000;
 
-/** An error that the SDK throws: either an error response of the server, or a system error of Node.js. */
+/** An error that the SDK throws, such as an error response of the server, or a system error of Node.js. */
 type Failure = NodeJS.ErrnoException & Partial<Pick<S3ServiceException, "$metadata" | "$response">>;
 
 export class S3Store implements BackupStore {
@@ -143,7 +143,11 @@ export class S3Store implements BackupStore {
     return { Bucket: this.#bucket, Key: this.#prefix + name };
   }
 
-  /** Sends a request, and retries it with backoff after an error that may be temporary. @throws S3Error */
+  /**
+   * Sends a request, and retries it after each of `pausesMs` while its error may be temporary, such as a broken
+   * connection, throttling or a server error, or while a new client may succeed (see `#renewed`).
+   * @throws S3Error
+   */
   async #send<T>(verb: string, name: string, request: (client: S3Client) => Promise<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       const settings = this.#settings;

@@ -1,6 +1,7 @@
 /**
- * Takes one backup of a running cluster. All members take their snapshots at one moment, and send only the bytes that
- * the destination does not hold yet. The catalog is written last, so an interrupted backup does not count as a backup.
+ * Takes one backup of a running cluster. The members are asked to take their snapshots at one moment, and leave out the
+ * bytes that can be reused from an earlier backup. A member that is down or fails is recorded as missing. The catalog
+ * is written last, so an interrupted backup does not count as a backup.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -71,7 +72,10 @@ export interface TakenBackup {
   /** The destination after the backup. `taken` is the new backup, as it was read back from there. */
   readonly place: Place;
   readonly taken: Judged;
-  /** One message for each file of an earlier backup that was missing or damaged, and so could not be reused. */
+  /**
+   * One message for each stored piece of an earlier backup that this one wanted to reuse, but found gone, damaged,
+   * unreadable or archived.
+   */
   readonly faults: readonly string[];
   /** The total size of the pieces that this backup has uploaded, before encryption. */
   readonly newBytes: number;

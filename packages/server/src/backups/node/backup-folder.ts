@@ -1,7 +1,7 @@
 /**
  * `kvorum backup --data`: makes a consistent copy of a data directory, also while a node uses it. Closed segments of
- * the log never change, so they are hard-linked; those that are still being written are copied. The node does not pause
- * for this. If it adds or removes segments in the meantime, the copy starts again.
+ * the log never change, so they are hard-linked if the copy is on the same file system. All other segments are copied.
+ * The node does not pause for this. If it adds or removes segments in the meantime, the copy starts again.
  */
 import { constants, copyFile, link, mkdir, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";

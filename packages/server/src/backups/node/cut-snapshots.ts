@@ -1,6 +1,7 @@
 /**
- * Keeps this node's snapshots, as hard links to the log's files, until a backup downloads them. Each is kept under the
- * id of its cut: the snapshots that all members take to show one moment (I501).
+ * Keeps this node's snapshots, as hard links to the log's files, until a backup downloads them. One that is not
+ * requested within `backupCutKeptMs` is deleted, and so is the oldest if there would be more than `backupCutsMax`. Each
+ * is kept under the id of its cut: the snapshots that all members take to show one moment (I501).
  */
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -83,7 +83,7 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
 
 /**
  * Restores from an LMDB data directory. LMDB changes its file in place, so a copy is only consistent while no node runs
- * on the source, which this function therefore locks.
+ * on the source, which this function therefore locks, unless the source is read-only for this process.
  */
 async function restoreLmdb(
   { from, data, newCluster, log = () => {} }: RestoreOptions,

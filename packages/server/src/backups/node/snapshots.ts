@@ -74,7 +74,8 @@ export class FolderSnapshots implements Snapshots {
 
   /**
    * Deletes the snapshots that an earlier process has left behind. The caller must have locked the data directory.
-   * `truncations` returns how often the running log has truncated a file, as it does when the disk is full.
+   * `truncations` returns how often the running log has truncated a file, as it does when the disk is full. After a
+   * truncation, bytes that matched an earlier backup may have changed, so those matches are no longer trusted.
    */
   static async open(
     data: string,

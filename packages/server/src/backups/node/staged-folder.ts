@@ -30,7 +30,7 @@ class StagedFolder {
   /**
    * Creates the restore's target directory `data` if need be, and in it the hidden subdirectory in which the restore
    * builds its files.
-   * @throws DataFolderError unless the target is new, empty, or has only what a killed restore left
+   * @throws DataFolderError if the target cannot be written, or has other files than those that a killed restore left
    */
   static async begin(data: string): Promise<StagedFolder> {
     const target = resolve(data);

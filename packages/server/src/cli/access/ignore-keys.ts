@@ -1,4 +1,7 @@
-/** Keeps the private keys that `certs init` and `certs node` make out of commits and container images. */
+/**
+ * Keeps private keys out of commits and container images: `certs init` lists the keys' file names in `.gitignore` and
+ * `.dockerignore` files.
+ */
 import { existsSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";

@@ -1,7 +1,8 @@
 /**
  * `kvorum restore DIR` and `kvorum check --data DIR`, for a directory that `kvorum backup --url URL --to DIR` has
  * written. That backup holds the whole cluster, but a script that backs up one node after the other means only the
- * member at that URL. So these commands work on that member alone.
+ * member at that URL. So these commands work on that member alone, unless an option of `restore`, such as `--member` or
+ * `--rehearse`, asks for something else.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -20,8 +21,8 @@ export function isPlace(folder: string): boolean {
 
 /**
  * Chooses a backup of a whole cluster, and finds the member to which `kvorum backup --url` was pointed when that backup
- * was taken. Returns the member's name, and in `at` the backup's name. A backup that lacks other members is accepted,
- * because only this member is needed.
+ * was taken. Returns the member's name, and in `at` the backup's name. If no backup is rated `whole` or `partial`, a
+ * worse one is accepted, because only this member is needed.
  */
 export async function memberAtUrl(
   cli: Cli,

@@ -103,9 +103,9 @@ class LiveRestore {
 
   /**
    * Chooses the backup to restore. After an interrupted restore it takes the same backup again, unless `--at` or
-   * `--cluster` asks for another. It refuses to fall back on an older backup unless that is named with `--at`, and to
-   * use a damaged or incomplete one without `--allow-incomplete`, because `--replace` would delete the live keys that
-   * such a backup lacks.
+   * `--cluster` asks for another. If a newer backup is unusable, it falls back on an older one only if `--at` selects
+   * that. Without `--allow-incomplete`, it refuses a backup that is damaged, or rated worse than `partial`, because
+   * `--replace` would delete the live keys that such a backup lacks.
    */
   async #choose(): Promise<Choice> {
     const { cli, options, target } = this;
@@ -186,7 +186,8 @@ class LiveRestore {
 
   /**
    * Prints what the restore would change, with warnings. Returns the names of the links that replicate the live bucket
-   * to other clusters, as far as the token may see them. Throws if such a link forbids one of the changes.
+   * between this cluster and others: none for a table, or if the token may not see them. Throws if a link makes a key
+   * read-only here that the restore would change.
    */
   async #show(sync: Sync, plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
     const { cli, options, target } = this;

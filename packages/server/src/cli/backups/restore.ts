@@ -43,7 +43,8 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 
 /**
  * Chooses the backup to restore among those at the backup destination (`--from`), and reads the decryption keys. It
- * tells the user which newer backups it skips as unusable, and which other clusters have backups there.
+ * tells the user which newer backups it skips as unusable, and which other clusters have usable backups there, unless
+ * the options name a backup or a cluster.
  */
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
@@ -62,7 +63,7 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
     const text = `${store.place} has backups of the clusters ${clusters.join(" and ")}`;
     // After all disks were lost, an empty cluster may have started in place of the old one, and taken the newest
     // backups. So if another cluster's backup is more than twice as large as the one that was found, the user must
-    // choose.
+    // choose, with `--cluster` or `--at`.
     if (at === undefined && others.some(({ backup }) => bytesOf(backup) > 2 * bytesOf(found.backup))) {
       throw usageError(`${text}. The newest is much smaller than an older one: choose with --cluster`);
     }
@@ -84,8 +85,8 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     for (const each of missing) {
       cli.say(`${printable(each.name)} is not in this backup: ${advice.notInBackup}`);
     }
-    // The user may have picked this backup for `--at` before its files were damaged. So the exit code reports that only
-    // a part of it could be restored.
+    // The user may have picked this backup for `--at` before its files were damaged. So the exit code reports that some
+    // members could not be restored, even if the others have enough replicas of each partition.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
   if (!isJoining && !isGood(state)) cli.exit = exitCodes.partial;

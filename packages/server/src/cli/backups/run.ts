@@ -27,15 +27,17 @@ interface Destination {
   readonly store: BackupStore;
   /**
    * What this process last read from the backup destination. It serves as a cache: each backup has a catalog that lists
-   * its files, and the next backup downloads only the catalogs that are not here yet.
+   * its files, and unless `--verify` is given, the next backup downloads only the catalogs that are new or have
+   * changed.
    */
   earlier?: Place;
 }
 
 /**
- * With `backup --every`: the pause before the next attempt after a failed or incomplete backup. It doubles with each
- * further incomplete backup until a complete one succeeds, so that the backups which `--keep` retains span more than a
- * few minutes. The pause is never longer than the interval of `--every`.
+ * With `backup --every`: the pause before the next attempt after a backup that failed, or was stored but not rated
+ * `whole`. After a failure, the pause is always this long. It doubles with each further backup that is not `whole`,
+ * until one is, so that the backups which `--keep` retains span more than a few minutes. The pause is never longer than
+ * the interval of `--every`.
  */
 const RETRY_MS = 60_000;
 const ATTEMPTS_MAX = 3;
@@ -101,9 +103,9 @@ async function firstDueMs(cli: Cli, destination: Destination, options: ClientOpt
 }
 
 /**
- * Takes a backup. If the members' snapshots were not taken at one common moment, it retries with a fresh list of
- * members. The last attempt is kept even then: such a `torn` backup may contain half of a transaction, but is better
- * than none.
+ * Takes a backup. If the members' snapshots were not taken at one common moment, or a reachable or new member was left
+ * out of that moment, it retries with a fresh list of members. The last attempt is stored even then: it may lack
+ * members or contain half of a transaction, but is better than no backup.
  */
 async function attempted(cli: Cli, destination: Destination, options: ClusterBackupOptions): Promise<TakenBackup> {
   const { encryptTo: recipients = [], verify = false } = options;

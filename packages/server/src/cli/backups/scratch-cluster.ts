@@ -1,7 +1,7 @@
 /**
- * Runs the members of a backup in this process, as a temporary (*scratch*) cluster that is only read (I970). Reading
- * through a cluster gives the same results as the original gave: it merges the replicas, and finishes the transactions
- * that the backup interrupted.
+ * Runs the members of a backup in this process, as a temporary (*scratch*) cluster that is only read (I970). No single
+ * member's files show what a client would have read, whereas a cluster merges the replicas of each key, and finishes
+ * the transactions that the backup interrupted.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -108,8 +108,9 @@ async function built(cli: Cli, nodes: readonly RunningNode[]): Promise<undefined
 }
 
 /**
- * Retries `attempt` while it throws, or returns a text that says what it is waiting for, and prints that text every few
- * seconds. An error's message counts as such a text. It gives up when the text has not changed for {@link STUCK_MS}.
+ * Calls `attempt` until it returns an object, which is the result. Until then, `attempt` returns a text that says what
+ * it is waiting for, or throws an error, whose message counts as such a text. That text is printed every few seconds.
+ * If it has not changed for {@link STUCK_MS}, this function throws.
  */
 export async function patiently<T extends object>(cli: Cli, attempt: () => Promise<T | string>): Promise<T> {
   let last = "";
@@ -155,7 +156,8 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
 
 /**
  * Waits for hinted handoff. A write that only fallbacks have stored is on none of its owners until its hint is
- * delivered, so a read would miss it.
+ * delivered, so a read would miss it. If the number of hints has not fallen for {@link HINTS_STUCK_MS}, this prints a
+ * warning and returns anyway.
  */
 async function hintsDelivered(cli: Cli, apis: readonly KvorumApi[]): Promise<void> {
   let fewest = Infinity;

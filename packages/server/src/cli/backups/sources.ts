@@ -12,7 +12,7 @@ import { CliError, messageOf } from "../../terminal/exit.js";
 
 /**
  * How long a backup keeps retrying a member that refuses its request for a snapshot as `overloaded`. A member sends one
- * snapshot at a time, so it does that while another process is downloading one.
+ * snapshot at a time, and refuses others in this way while another process is downloading one.
  */
 const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
@@ -86,8 +86,8 @@ async function viewOf(
 }
 
 /**
- * Starts the download of a member's snapshot, and waits if the member is busy with another. The connection is closed
- * when the stream ends.
+ * Starts the download of a member's snapshot, and waits for up to {@link BUSY_MS_MAX} if the member is busy with
+ * another. The connection is closed when the stream ends.
  */
 async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {

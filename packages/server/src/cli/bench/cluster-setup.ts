@@ -30,7 +30,7 @@ export class SetupError extends Error {
 }
 
 export interface Discovered {
-  /** The peer addresses of all members that are up. `urls` has their HTTP URLs. */
+  /** The peer addresses of the members that are up and serve HTTP. `urls` has their HTTP URLs. */
   readonly seeds: readonly string[];
   readonly urls: readonly string[];
 }

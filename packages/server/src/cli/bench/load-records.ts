@@ -7,8 +7,8 @@ import { recordKey, type ValueSource } from "./workloads.js";
 const LOAD_ATTEMPTS = 10;
 
 /**
- * Fills the benchmark's bucket with records 0 to `records` - 1. A write whose error may be temporary is retried, with
- * pauses of about ten seconds in all. If a write fails in the end, the promise is rejected.
+ * Fills the benchmark's bucket with records 0 to `records` - 1. After any error of the client but a `ValidationError`,
+ * a write is retried, with pauses of about ten seconds in all. If a write fails in the end, the promise is rejected.
  */
 export async function loadRecords(
   target: Target,

@@ -36,7 +36,8 @@ export interface LoadOptions {
    */
   readonly rate?: number | undefined;
   /**
-   * How long to run at full load before the measurement begins, so that connections, caches and compiled code are warm.
+   * How long to run the same load before the measurement begins, so that connections, caches and compiled code are
+   * warm.
    */
   readonly warmupMs: number;
   readonly durationMs: number;

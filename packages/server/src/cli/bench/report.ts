@@ -1,4 +1,4 @@
-/** Prints a run's result for people. With `--json` the same object is printed as JSON. */
+/** The result of a benchmark run, and its text for people. With `--json`, the command prints the object itself. */
 import Table from "cli-table3";
 import type { LatencySummary } from "./latency.js";
 import type { BucketConflicts } from "./cluster-setup.js";

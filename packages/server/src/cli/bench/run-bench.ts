@@ -21,8 +21,8 @@ export interface BenchOptions {
   readonly valueBytes: number;
   readonly concurrency: number;
   /**
-   * The rate in ops/s at which operations are sent, even while responses are slow. Without a rate, each caller sends
-   * its next operation after its last response.
+   * The rate in ops/s at which operations are due, even while responses are slow. They start late if `concurrency` of
+   * them are already in flight. Without a rate, each caller sends its next operation after its last response.
    */
   readonly rate?: number;
   readonly seconds: number;

@@ -7,8 +7,9 @@ import { ScrambledZipfian } from "./zipfian.js";
 
 export type WorkloadName = "a" | "b" | "c" | "f" | "w";
 /**
- * The kinds of operation. `update` replaces the whole value without reading it, as in YCSB. `modify` reads the value
- * first, and writes with the causal context of that read.
+ * The kinds of operation. `update` writes a whole value without reading first, as in YCSB. In a bucket that keeps
+ * siblings, that adds one instead of replacing the value. `modify` reads the value first, and writes with the causal
+ * context of that read.
  */
 export type Op = "read" | "update" | "modify";
 
@@ -62,7 +63,7 @@ export class Workload {
 }
 
 /**
- * Supplies values of one size that differ from each other. Each is a slice of the same random block, so that creating
+ * Supplies varying values of one size. Each is a slice of the same random block, from a random offset, so that creating
  * one costs almost nothing.
  */
 export class ValueSource {

@@ -3,8 +3,8 @@
  * YCSB", 2010), computed as in Gray et al., "Quickly Generating Billion-Record Synthetic Databases" (1994).
  *
  * As in YCSB, an item is drawn from ten billion and hashed to a key. So popular keys are spread over the whole range,
- * and their share of the requests does not depend on the number of keys: at theta 0.99 the most popular key gets about
- * 1 request in 26.
+ * and their share of the requests hardly depends on the number of keys: at theta 0.99 the most popular key gets about 1
+ * request in 26.
  */
 import type { Rng } from "@kvorum/core";
 

@@ -25,8 +25,8 @@ export function indexChanges(isLocal: boolean): (text: string, earlier?: readonl
 
 /** The JSON Merge Patch of a bucket's indexes that makes these changes. */
 export function indexesPatch(changes: readonly IndexChange[]): object {
-  // Removals come first, so that if one command both removes and sets an index of the same name, the setting wins. That
-  // is how a local index is replaced by a global one.
+  // Removals come first, so that if one command both removes and sets an index of the same name, the setting wins. So
+  // `--local-index NAME=none --index NAME=PATHS` replaces a local index by a global one.
   const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
   return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
 }
@@ -40,7 +40,7 @@ export function buildText({ ready, progress, members }: IndexView): string {
 
 /**
  * Describes how many sampled documents have the index's paths, such as `of 20 documents, 20 with /owner, 3 with /due`.
- * Undefined if the bucket has no documents.
+ * Undefined if the node has sent no sample, or the sample has no documents.
  */
 export function sampleText({ paths, sample }: IndexView): string | undefined {
   if (sample === undefined || sample.documents === 0) return undefined;

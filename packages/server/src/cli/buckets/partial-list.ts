@@ -1,4 +1,4 @@
-/** Warns that a list may lack entries, because fewer than a majority of the members responded (I522). */
+/** Warns if the node has marked a list as `partial`: too few members responded, so it may lack entries (I522). */
 import type { Cli } from "../cli.js";
 
 export function warnIfPartial(cli: Cli, list: object): void {

@@ -8,7 +8,8 @@ import { tellIfUnknown, withBucketHint } from "./unknown-bucket.js";
 
 /**
  * How a command's work has ended. `missed` means that it has succeeded, but found no value, as when a missing key is
- * deleted. The command then exits with 0, but checks whether the bucket's name may be a mistake.
+ * deleted. The command then exits with 0, but prints a hint if the bucket's name is that of a DynamoDB table, or of no
+ * known bucket.
  */
 export type Outcome = ExitCode | "missed" | void;
 

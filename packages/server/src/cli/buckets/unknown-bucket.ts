@@ -21,9 +21,9 @@ const LIST_PATH = "/v1/buckets?timeout=500";
 
 /**
  * The hint that a bucket's name may be mistyped. Buckets need not be created, so a wrong name would otherwise look like
- * an empty bucket. Undefined if the bucket has keys or settings, or if that cannot be ruled out. With `needsSimilar`,
- * there is a hint only if another bucket has a similar name: that is for commands that create a bucket, where a new
- * name is no mistake in itself.
+ * an empty bucket. Undefined if the name is invalid or that of a DynamoDB table, if the bucket has keys or settings, or
+ * if no complete list of buckets can be read. With `needsSimilar`, there is a hint only if another bucket has a similar
+ * name: that is for commands that create a bucket, where a new name is no mistake in itself.
  */
 export async function unknownBucketText(
   api: KvorumApi,
@@ -50,8 +50,8 @@ export async function tellIfUnknown(cli: Cli, api: KvorumApi, bucket: string, ne
 }
 
 /**
- * Returns the error of a command. If it is "not found" or "bad request", and the bucket has neither keys nor settings,
- * a hint is appended that the bucket's name may be mistyped.
+ * Returns the error of a command. If it is "not found" or "bad request", and the cluster's list of buckets shows that
+ * this one has neither keys nor settings, a hint is appended that the bucket's name may be mistyped.
  */
 export async function withBucketHint(api: KvorumApi, bucket: string, error: unknown): Promise<unknown> {
   if (!(error instanceof CliError) || (error.exit !== exitCodes.notFound && error.problem.status !== 400)) return error;
@@ -61,8 +61,8 @@ export async function withBucketHint(api: KvorumApi, bucket: string, error: unkn
 }
 
 /**
- * Runs `work` against the cluster like `cli.client`, for a command that reads a bucket. If that bucket has neither keys
- * nor settings, it also tells the user that the name may be mistyped.
+ * Runs `work` against the cluster like `cli.client`, for a command that reads a bucket. If the cluster's list of
+ * buckets shows that this one has neither keys nor settings, it also tells the user that the name may be mistyped.
  */
 export function readingBucket(
   cli: Cli,

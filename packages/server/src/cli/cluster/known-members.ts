@@ -1,6 +1,6 @@
 /**
  * Remembers in a file the members of the clusters that this user's commands have seen, so that a command can fail over
- * to another member if its node is down.
+ * to another member if its node is down. A command does not use them if `--url` names its node.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -22,7 +22,8 @@ export interface KnownCluster {
 
 /**
  * Looks up the cluster that has a member at `url`, in the file where commands such as `kvorum status` record the
- * members. A command fails over to the other URLs if that member is down. Undefined if the file does not list `url`.
+ * members. A command without `--url` fails over to the other URLs if that member is down. Undefined if the file does
+ * not list `url`.
  */
 export function clusterOf(env: Io["env"], url: string): KnownCluster | undefined {
   const found = Object.entries(readKnown(env)).find(([, urls]) => urls.includes(url));

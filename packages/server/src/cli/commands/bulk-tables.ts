@@ -77,7 +77,7 @@ export async function importTable(
   return failed.length === 0 ? exitCodes.done : exitCodes.failed;
 }
 
-/** Exports a table into `folder`, or as lines to stdout if there is no folder. */
+/** Exports a table into `folder`. Without a folder it prints the items: as lines, or with `json` as one document. */
 export async function exportTable(
   cli: Cli,
   store: TableStore,
@@ -110,7 +110,8 @@ export async function exportTable(
   } finally {
     bar.clear();
   }
-  // This is the form of a DynamoDB scan's response, which `import` can read too.
+  // This is the form of a DynamoDB scan's response, which `import` can read too. If the items were written into a
+  // directory, only their number is printed.
   if (json) await cli.printJson({ ...(folder === undefined && { Items: items }), Count: exported });
   cli.say(`exported ${plural(exported, "item")} of the table ${store.name}`);
   return exitCodes.done;

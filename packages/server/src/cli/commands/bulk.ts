@@ -1,4 +1,7 @@
-/** The commands `import` and `export`. They list by name each key that was not stored or not exported. */
+/**
+ * The commands `import` and `export`. They name each key that they reject or skip, and do not just count it. Only
+ * values that have expired are merely counted by an import.
+ */
 import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -181,8 +184,9 @@ function tableOption(use: "import" | "export", effect: string): Option {
 }
 
 /**
- * Decides whether `name` means a DynamoDB table. If so, it runs `work` and returns true; otherwise the caller treats
- * the name as that of a bucket.
+ * If `name` means a DynamoDB table, runs `work` and returns true. Otherwise the caller treats the name as that of a
+ * bucket. It means a table with `--table` or `export --dir`. It also does if no option for buckets is given, a table
+ * has the name, and the token sees no bucket with it.
  */
 async function asTable(
   cli: Cli,
@@ -355,8 +359,8 @@ function tellWithoutHistory(cli: Cli, { withoutHistory }: BulkStore, why: string
 }
 
 /**
- * Prints a line for each record or file that an import has not stored, with its key or position and the reason, because
- * a count alone would not say which ones are missing.
+ * Prints a line for each record or file that an import has skipped or failed to store, with its key or position and the
+ * reason, because a count alone would not say which ones are missing.
  */
 function tellEach(cli: Cli, what: string, rejected: readonly Rejected[]): void {
   for (const { where, reason } of rejected) cli.say(`${what}: ${keyLine(where)}: ${printable(reason)}`);

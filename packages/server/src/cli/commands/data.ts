@@ -1,4 +1,7 @@
-/** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
+/**
+ * `put`, `patch`, `get`, `delete`: the commands for one key, and the options of `delete --prefix`. Values come from an
+ * argument or stdin and go to stdout, while messages go to stderr.
+ */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
@@ -234,9 +237,9 @@ async function deleteValue(
   options: DeleteOptions,
 ): Promise<Outcome> {
   const { json = false, context, ifVersion, purge } = options;
-  // Check whether the key has a value, but only to choose between the messages "deleted" and "the key had no value".
-  // The response to a DELETE does not tell. The check is skipped with `--json`, and if the user has given a context or
-  // a version.
+  // Find out whether the key has a value, which the response to a DELETE does not tell. That decides only what the user
+  // is told: "deleted", or "the key had no value" with hints at a possible mistake. The read is skipped with `--json`,
+  // and if the user has given a context or a version.
   const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key, options.timeout));
   const stored = await written(options, ifVersion !== undefined, (each) =>
     api.delete(bucket, key, { ...each, context, purge }),

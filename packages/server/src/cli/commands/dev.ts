@@ -54,8 +54,9 @@ const NODES_MAX = 99;
 const STOP_GRACE_MS = 15_000;
 const SLOW_START_MS = 10_000;
 /**
- * How long `kvorum dev` waits for its started nodes to serve as one cluster, before it prints a warning and reports
- * `ready` anyway. They may never do so, if their cluster has further members that are not running.
+ * How long `kvorum dev` waits for its started nodes to agree on the ring, finish moving data and read with a quorum,
+ * before it prints a warning and reports `ready` anyway. They may never do so, if their cluster has further members
+ * that are not running.
  */
 const SERVING_PATIENCE_MS = 15_000;
 /**
@@ -115,8 +116,9 @@ export function addDevCommand(program: Command, cli: Cli): void {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
-    // `--memory` is the budget of each node. Warn if all budgets together do not fit into the machine's memory, which
-    // no single node can know. A malformed size is left for the nodes to refuse.
+    // `--memory` is the budget of each node. Warn if all budgets together leave too little of the machine's memory for
+    // the rest of the processes, which no single node can know, and fail if one budget alone exceeds that memory. A
+    // malformed size is left for the nodes to refuse.
     const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
     const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
     if (shortage !== undefined) cli.say(shortage);
@@ -156,7 +158,7 @@ function countOrAuto(text: string): number | "auto" {
 }
 
 /**
- * How many nodes to run. A data directory that was bootstrapped with more nodes needs all of them, because they hold
+ * How many nodes to run. A data directory that `dev` has run with more nodes needs all of them, because they hold
  * replicas.
  * @throws CliError if the flags ask for fewer
  */
@@ -273,8 +275,8 @@ interface Watching {
 }
 
 /**
- * Waits until the nodes are ready, and prints their addresses. Then it runs until the command is told to stop, or until
- * the last node has ended.
+ * Waits until the nodes are ready, and prints their addresses. It fails if a node ends before that. Then it runs until
+ * the command is told to stop, or until the last node has ended.
  */
 async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching): Promise<ExitCode> {
   const { data, stop, again, providesAll } = watching;
@@ -304,9 +306,9 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching):
 }
 
 /**
- * Waits until the nodes can read with a quorum, before `dev` prints `ready`. That may be later than the nodes' own
- * `ready` lines, because they have to find each other first. If it takes too long, this prints a warning and returns
- * anyway.
+ * Waits until the nodes agree on the ring, move no data, and can read with a quorum, before `dev` prints `ready`. That
+ * may be later than the nodes' own `ready` lines, because they have to find each other first. If it takes too long,
+ * this prints a warning and returns anyway.
  */
 async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string): Promise<"ready"> {
   const urls = nodes.map(({ plan }) => `http://${plan.http}`);

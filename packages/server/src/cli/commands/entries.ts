@@ -161,6 +161,6 @@ export function lineOf(cli: Cli, row: Row): string {
   const shown = printable(document ?? text);
   const questions = paths.length === 0 ? "" : `\t(${questionsInLine(row)})`;
   const width = Math.max(VALUE_WIDTH_MIN, cli.width - name.length - 8 - (questions === "" ? 0 : questions.length + 8));
-  // Values are shortened only at a terminal, so that a pipe gets them whole.
+  // Values are cut to the line's width only at a terminal, so that a pipe gets their whole text.
   return `${name}\t${cli.io.stdout.isTTY === true ? shortened(shown, width) : shown}${questions}\n`;
 }
