@@ -45,7 +45,8 @@ export interface Rejected {
 
 /**
  * One item of the input: an entry, a rejection, or the bucket's settings. `progress` is how far the item advances the
- * progress bar, in files or in bytes of input. `line` is its line number if the input is a file of records.
+ * progress bar: by one file, or, for the last record of a chunk, by the bytes of that chunk. `line` is an entry's line
+ * number if the input is a file of records.
  */
 export type SourceItem = { readonly progress: number; readonly line?: number } & (
   | { readonly entry: ImportEntry; readonly rejected?: never; readonly settings?: never }

@@ -1,6 +1,7 @@
 /**
- * The engine of `kvorum export`: reads every key of a bucket with a quorum, and passes its value to a callback. A
- * {@link SiblingRule} says what happens to keys with siblings, and the summary lists those keys.
+ * The engine of `kvorum export`: reads the keys of a bucket, and passes their values to a callback. A
+ * {@link SiblingRule} says what happens to keys with siblings, and the summary lists those whose siblings were not
+ * merged.
  */
 import type { ItemKey } from "@kvorum/client";
 import { lastExpiry } from "@kvorum/core/checks";

@@ -1,6 +1,6 @@
 /**
- * Reads and writes a bucket's keys in bulk over HTTP. A write that may have failed is retried with the same idempotency
- * key, so that it never becomes a second version.
+ * Reads and writes a bucket's keys in bulk over HTTP. A write whose error may be temporary is retried a few times with
+ * the same idempotency key, so that the cluster can recognize the retry and does not store a second version.
  */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
@@ -30,8 +30,8 @@ export class HttpStore implements BulkStore {
     readonly api: KvorumApi,
     readonly bucket: BulkBucket,
     /**
-     * The cluster's id when the command began, to detect that another cluster has taken over the URL. Undefined if the
-     * token may not read it.
+     * The cluster's id when the command began, to detect that another cluster has taken over the URL. Undefined if it
+     * could not be read, for example because the token lacks the permission.
      */
     readonly cluster: string | undefined,
     /** The pauses between the attempts of a request, in milliseconds. Their number is the largest number of retries. */

@@ -1,6 +1,7 @@
 /**
- * The settings of the bucket that an import fills. The token may lack the permission to read them, which matters only
- * if the input has settings or siblings.
+ * Reads and changes the settings of the bucket that an import fills. The token may lack the permission to read them.
+ * The import then goes on as for an eventually consistent bucket, without its early warnings about sort keys and merge
+ * rules. But it can neither apply the input's settings nor store keys with siblings.
  */
 import { nodeText } from "@kvorum/client/internal";
 import { notOrderedText } from "@kvorum/core/checks";
@@ -50,8 +51,9 @@ export class ImportedBucket {
   }
 
   /**
-   * Warns if a merge rule of the bucket does not fit the item's value, and returns the item to import. If the value is
-   * a file that has not been read yet, the returned item makes that check when the file is read.
+   * Warns if a merge rule of the bucket cannot apply to the item's value, once for each rule, and returns the item to
+   * import. If the value is a file that has not been read yet, the returned item makes that check when the file is
+   * read. A file that is large enough to be streamed is not checked.
    */
   checked(item: SourceItem): SourceItem {
     const { entry } = item;

@@ -19,7 +19,10 @@ import { isOtherCluster } from "./same-cluster.js";
 import type { BulkStore, Gathering } from "./store.js";
 
 export interface ImportOptions {
-  /** How many keys are written concurrently. Undefined for the store's default, `BulkStore.width`. */
+  /**
+   * How many keys are written concurrently, each in a request of its own. If it is undefined, the store's default
+   * (`BulkStore.width`) applies, and the store may also write new keys in batches.
+   */
   readonly concurrency?: number | undefined;
   /**
    * Write without reading the key's causal context first. This saves a request for each key, but in a bucket that keeps
@@ -41,7 +44,7 @@ export interface ImportSummary {
   repeated: number;
   /** The number of values that were left out because they have expired. */
   expired: number;
-  /** The size of all stored values together. */
+  /** The size of all stored values together, in bytes. */
   bytes: number;
   retries: number;
   readonly skipped: Rejected[];
@@ -53,9 +56,9 @@ export interface ImportSummary {
 }
 
 /**
- * Stores all entries of `source`. A single entry that cannot be stored does not end the import: the summary lists it
- * with the reason. An error that affects all further entries, such as an unreachable cluster or an unreadable input,
- * ends it, and is returned in the summary's `stopped`.
+ * Stores the entries of `source`, except for values that have expired. A single entry that cannot be stored does not
+ * end the import: the summary lists it with the reason. An error that affects all further entries, such as an
+ * unreachable cluster or an unreadable input, ends it, and is returned in the summary's `stopped`.
  */
 export async function importAll(
   store: BulkStore,
@@ -144,7 +147,7 @@ async function* leftBy(
 class Importer {
   /**
    * The first error that showed that the cluster is unreachable, or that a different cluster now responds at its
-   * address. Once it is set, the import starts no further writes.
+   * address. Once it is set, `store` refuses further entries, and no further chunk of the input is read.
    */
   gone: unknown;
   readonly keys = new KeyCount();
@@ -154,8 +157,8 @@ class Importer {
    */
   readonly alone = new Map<string, ImportEntry>();
   /**
-   * The size of the smallest entry, with all its siblings, that the server has refused as too large. Later values of at
-   * least this size are reported as too large without being sent.
+   * The size of the smallest entry, with all its siblings, that the server has refused as too large. A later entry
+   * whose first value has at least this many bytes is reported as too large without being sent.
    */
   #refusedBytes = Number.POSITIVE_INFINITY;
   /**
@@ -194,8 +197,8 @@ class Importer {
       this.ended(live, undefined);
     } catch (error) {
       this.ended(entry, error);
-      // Rethrow, so that `#window` sees a failure. It adapts the number of bytes in flight to how writes end, and would
-      // otherwise take this one for a slow success.
+      // Rethrow, so that `store` can end the import if the cluster is gone, and so that `#window` sees a failure. The
+      // window sends fewer bytes at a time after a slow success, but must not after a failure.
       throw error;
     } finally {
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));

@@ -1,7 +1,7 @@
 /**
- * Reads and writes a bucket's keys in bulk over the peer protocol, each directly at one of its owners. A key's causal
- * context is read before the write only if the key may have a value, because those reads would be half of the work of
- * loading an empty bucket.
+ * Reads and writes a bucket's keys in bulk over the peer protocol, directly at their owners. A large import lists the
+ * bucket's keys once, and then writes new keys without first reading their causal context, because those reads would be
+ * half of the work of loading an empty bucket.
  */
 import type { ItemKey, Key } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
@@ -36,9 +36,9 @@ const PATIENCE_MS = 20_000;
 const VALUES_LISTED = 4_000;
 const LIST_MS = 10_000;
 /**
- * An import reads each key before it writes it, to get the causal context that replaces an existing value. After this
- * many writes, it lists the bucket's keys once, so that it can skip that read for keys that are new. A smaller import,
- * or one with `--blind`, lists nothing.
+ * An import into an eventually consistent bucket reads each key before it writes it, to get the causal context that
+ * replaces an existing value. After this many writes, it lists the bucket's keys once, so that it can skip that read
+ * for keys that are new. A smaller import, or one with `--blind`, lists nothing.
  */
 const FEW_KEYS = 1_000;
 /**
@@ -59,7 +59,8 @@ export class MemberStore implements BulkStore {
   readonly #known = new KeyFilter();
   /**
    * Whether the bucket's existing keys have all been added to the Bloom filter `#known`. Only then is a key that the
-   * filter lacks certain to be new, so that it can be written without a read.
+   * filter lacks taken to be new, and written without a read. A value that another client has written since the listing
+   * is therefore not replaced like an older one, but is concurrent with the imported value.
    */
   #isListed = false;
 

@@ -54,8 +54,8 @@ interface Task {
 }
 
 /**
- * {@link LastTasks} remembers each key's latest task in two maps, a young and an old one. When the young map has this
- * many keys, it replaces the old one, whose finished tasks are forgotten. That bounds the memory.
+ * `LastTasks` remembers the latest call of `work` (a `Task`) for each key in two maps, a young and an old one. When the
+ * young map has this many keys, it replaces the old one, whose finished tasks are forgotten. That bounds the memory.
  */
 const TASKS_KEPT = 4_096;
 

@@ -16,13 +16,15 @@ export interface BulkBucket {
   readonly isOrdered: boolean;
   /**
    * Set by a restore into a running cluster: whether a write replaces a key's existing value, or keeps it and stores
-   * nothing. With either, a key of an eventually consistent bucket is read first, even if it is deleted. So the write's
-   * causal context covers the key's tombstone, and the write merges with those of clients that read the key earlier.
+   * nothing. With either, a single value for an eventually consistent bucket is written only after a read of its key,
+   * even if that is deleted. So the write's causal context covers the key's tombstone, and the write merges with those
+   * of clients that read the key earlier.
    */
   readonly existing?: "replace" | "keep" | undefined;
   /**
-   * Set by a restore into a bucket that validates its values by a schema or merge rules, to skip that validation. A
-   * backup may hold values that the bucket would refuse from a client.
+   * Set by a restore into a bucket that validates its values by a schema or merge rules, to ask the node to skip that
+   * validation, which needs the `configure` permission. A backup may hold values that the bucket would refuse from a
+   * client.
    */
   readonly skipsChecks?: true | undefined;
 }
@@ -52,7 +54,10 @@ export interface BulkStore {
   readonly width: number;
   /** The number of retries so far, over all requests. */
   readonly retries: number;
-  /** The keys whose siblings were stored without their change records, although the input had them. */
+  /**
+   * The keys whose siblings were stored without their change records, because a record in the input did not match its
+   * value. Every difference between such siblings is a conflict.
+   */
   readonly withoutHistory: readonly ItemKey[];
   /**
    * Returns a collector that writes the small values of new keys in batches, many in one request. Undefined if this
@@ -61,12 +66,13 @@ export interface BulkStore {
    */
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
   /**
-   * Stores one key, with all of its versions or none. The write replaces the versions that a quorum read finds. With
-   * `blind` it skips that read, and existing values remain as siblings if the bucket keeps siblings.
-   * `BulkBucket.existing` can make it keep an existing value instead.
+   * Stores one key, with all of its versions or none, and replaces its existing value. In an eventually consistent
+   * bucket, that takes a read for the causal context, unless the key is known to be new. `blind` skips that read, and
+   * existing values then remain as siblings if the bucket keeps siblings. `BulkBucket.existing` can make it keep an
+   * existing value instead.
    */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
-  /** Deletes the versions of a key that a quorum read finds now. */
+  /** Deletes a key. In an eventually consistent bucket, that removes the versions that a quorum read finds now. */
   delete(key: ItemKey): Promise<void>;
   /** Lists all keys with this prefix, or in an ordered bucket all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;

@@ -12,8 +12,8 @@ import { contentTypeOf } from "./content-types.js";
 import type { ImportEntry, Rejected, SourceItem } from "./entry.js";
 
 /**
- * A file up to this size is read into memory. A larger one is streamed, and only after the server has agreed to receive
- * it.
+ * A file up to this size is read into memory. A larger one becomes a `LazyBody`, which a write over HTTP streams once
+ * the server has agreed to receive it. A write over the peer protocol still reads it whole.
  */
 const READ_WHOLE_BYTES_MAX = 1024 * 1024;
 

@@ -15,7 +15,7 @@ export async function withStore<T>(
   bucket: BulkBucket,
   work: (store: BulkStore) => Promise<T>,
 ): Promise<T> {
-  // `view` is undefined if the token may not see the members.
+  // `view` is undefined if the cluster's members cannot be read, for example because the token may not see them.
   const view = await api.cluster().catch(() => undefined);
   // A restore sets `skipsChecks` to store values that the bucket's schema or merge rules might refuse. Only the HTTP
   // API offers that, so the peer ports are not used then.

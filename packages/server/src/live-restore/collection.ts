@@ -32,8 +32,8 @@ export interface Stored extends ItemKey {
 export interface WriteOptions {
   /**
    * What a restore does with a value that the live bucket or table (the target) already has: replace it or keep it.
-   * `unexpected` says that the target is new and no client knows its name, so keys need not be read before they are
-   * written.
+   * `unexpected` says that the target is empty and has another name than in the backup (`--as`). Keys are then written
+   * as by an import, which replaces values, but may skip the read of a key that it knows to be new.
    */
   readonly existing: "replace" | "keep" | "unexpected";
   readonly onWritten: (count: number) => void;
@@ -66,8 +66,8 @@ export interface Collection {
   write(keys: AsyncIterable<readonly Stored[]>, to: Described, options: WriteOptions): Promise<readonly Rejected[]>;
   delete(keys: AsyncIterable<readonly Stored[]>, from: Described): Promise<void>;
   /**
-   * Applies the settings that must wait until all keys are written, such as a table's change stream, which would
-   * otherwise report all restored items as new.
+   * Applies the settings that must wait until all keys are written. It turns a table's change stream on or off, because
+   * a stream that was turned on earlier would report all restored items as new.
    */
   finish(wanted: Settings, say: (line: string) => void): Promise<void>;
 }

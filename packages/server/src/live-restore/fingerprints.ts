@@ -1,7 +1,7 @@
 /**
- * A hash table with a fingerprint of each key in a backup and of its values. Two buckets list their keys in different
- * orders, so a comparison must hold one of them in memory. This table needs 32 to 64 bytes for each key, whereas a
- * `Map` could hold only 16 million keys.
+ * A hash table with a fingerprint of each key in a backup and of its values. The backup and the live bucket list their
+ * keys in different orders, so a comparison must hold one of them in memory. A JavaScript `Map` holds at most 16
+ * million keys, so this table is a typed array, which needs 32 to 64 bytes for each key.
  */
 import { createHash } from "node:crypto";
 import type { ItemKey } from "@kvorum/client";

@@ -30,7 +30,10 @@ export function changesNothing({ added, overwritten, deleted, settings }: Plan):
   return added + overwritten + deleted + settings.length === 0;
 }
 
-/** Describes a restore's plan, with one line for each kind of change. */
+/**
+ * Describes a restore's plan for the operator, with one line for each changed setting and for each non-zero count of
+ * keys.
+ */
 export function planLines(target: Collection, plan: Plan, replaces: boolean): string[] {
   const { noun, unit } = target;
   const count = (number: number, text: string, what: string = unit): string[] =>

@@ -37,7 +37,8 @@ export interface Plan extends Counts {
   /** The number of values in the backup that have expired since it was taken. They are not restored. */
   readonly expired: number;
   /**
-   * The keys to restore whose value is in conflict with a delete in the backup. They are restored without that delete.
+   * The keys that have a value in conflict with a delete in the backup, unless the live bucket or table already has the
+   * same values and is not recreated. A restore copies only the value and not the delete, so it warns about them.
    */
   readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
@@ -140,7 +141,8 @@ export class Sync {
 
   /**
    * The first key that {@link apply} would write or delete, of those that `matches` accepts. It changes no data, so the
-   * caller can refuse a restore that would touch protected keys before it begins.
+   * caller can refuse a restore before it begins, if it would change keys that a link to another cluster makes
+   * read-only.
    */
   async firstChange({ target, deleted }: Plan, matches: (key: string) => boolean): Promise<Stored | undefined> {
     const deletes = this.replaces && deleted > 0 && target ? [this.#surplus(target, this.#noCounts(), () => {})] : [];

@@ -1,4 +1,7 @@
-/** Amazon's limits. Applications are written against them, so a request that Amazon refuses is refused here too. */
+/**
+ * The limits of the DynamoDB API. Most are Amazon's: applications are written against them, so a request that exceeds
+ * them is refused here too. The others are Kvorum's own, and bound the work or memory of a request.
+ */
 
 /** The rules for the name of a table or an index. Amazon's error messages quote the pattern. */
 export const NAME = { pattern: "[a-zA-Z0-9_.-]+", min: 3, max: 255 };
@@ -47,8 +50,9 @@ export const PLACEHOLDERS_MAX = 2 * EXPRESSION_BYTES_MAX;
  */
 export const SUBSTITUTIONS_BYTES_MAX = 2 * 1024 * 1024;
 /**
- * The limit for the number of names or values in one of the legacy parameters that expressions have replaced, such as
- * `Expected` or `AttributesToGet`. It is as many as the longest expression has room for. Amazon documents no limit.
+ * The limit for the number of names or values in some of the legacy parameters that expressions have replaced:
+ * `Expected`, `AttributesToGet` and `AttributeValueList`. It is as many as the longest expression has room for. Amazon
+ * documents no limit.
  */
 export const OLDER_OPERANDS_MAX = EXPRESSION_BYTES_MAX / 2;
 export const LIST_INDEX_MAX = 2 ** 32 - 1;
@@ -73,8 +77,9 @@ export const TRANSACTION_ACTIONS_MAX = 100;
 export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * How many bytes of items, by Amazon's rules, a Query or a Scan reads for one page, before its filter. The item that
- * reaches the limit is the page's last.
+ * How many bytes, by Amazon's rules, a Query or a Scan reads for one page, before its filter. In an index, an item
+ * counts with its projected attributes, plus its whole size if it must be fetched from the table. The item that reaches
+ * the limit is the page's last.
  */
 export const PAGE_BYTES_MAX = 1024 * 1024;
 /**

@@ -26,7 +26,10 @@ export const tableName: Shape<string> & { readonly constraints: readonly string[
   constraints: [atMost("length", NAME.max), atLeast("length", NAME.min), matching(NAME.pattern)],
 };
 
-/** The field `TableName` in operations on tables, for whose absence Amazon has a message of its own. */
+/**
+ * The validator for the required field `TableName` in operations such as CreateTable and DescribeTable. Amazon has a
+ * special error message for when it is missing there.
+ */
 export const tableCalled = {
   ...required(tableName),
   missing: "The parameter 'TableName' is required but was not present in the request",
@@ -39,8 +42,8 @@ export const tableCalled = {
  */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
 /**
- * The validator for a request field that holds one attribute value. It only requires a JSON object. Its content is
- * checked later, by `readValue`.
+ * The validator for a request field that holds one attribute value. It only requires a JSON object. As with
+ * `attributeMap`, errors in the content are reported later, by `readValue`.
  */
 export const attributeValue: Shape<JsonObject> = { read: asObject };
 

@@ -1,15 +1,16 @@
 /**
  * Declares the fields (*members*, in Amazon's term) of a request with their types, bounds and enums, and validates a
- * request against that declaration. Like Amazon, it reports all violated constraints in one message, in the order in
- * which the fields are declared.
+ * request against that declaration. Like Amazon, it reports violated constraints together in one message, in the order
+ * in which the fields are declared. The message has at most ten, and only those of the table's name if that is invalid.
  */
 import { echo, invalid } from "./errors.js";
 import { asArray, asBoolean, asNumber, asObject, asString, type JsonObject, setOwn } from "./json.js";
 
 export interface Shape<T> {
   /**
-   * Validates one JSON value of a request, and returns it typed. A wrong JSON type throws at once. A violated
-   * constraint, such as a length, is only recorded in `reading`, so that one error can list them all.
+   * Validates one JSON value of a request, and returns it typed. A violated constraint, such as a length, is normally
+   * only recorded in `reading`, so that one error can list several. A wrong JSON type throws at once, and so does a
+   * problem that has a message of its own, such as `missing`.
    */
   read(json: unknown, reading: ShapeCheck): T;
   readonly required?: boolean;
@@ -79,7 +80,8 @@ export class ShapeCheck {
     else value = shape.read(json, this);
     this.path.pop();
     this.path.pop();
-    // The cast is safe: `value` is undefined only after a violation, and `readRequest` then throws before it is used.
+    // `value` is undefined only after a violation, and `readRequest` then throws instead of returning it. So the cast
+    // is safe for its callers, but a validator that looks at the elements of a list must allow for undefined.
     return value as T;
   }
 }

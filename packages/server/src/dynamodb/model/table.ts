@@ -30,12 +30,14 @@ export interface Table {
   readonly isProtected: boolean;
   /**
    * Set if a request has asked for encryption at rest: the KMS key that it named, or else the alias of Amazon's default
-   * key. Kvorum only reports it back, and encrypts nothing with it (tables/provisions.ts).
+   * key. Kvorum encrypts nothing with it. It only reports it back, and only if the operator has declared that the disks
+   * are encrypted (tables/provisions.ts).
    */
   readonly encryptionKey?: string | undefined;
   /**
-   * The recovery period in days, if a request has switched on point-in-time recovery. Kvorum only reports it back:
-   * taking backups is up to the operator.
+   * The recovery period in days, if a request has switched on point-in-time recovery. Kvorum takes no backups because
+   * of it. It only reports it back, and only if the operator has declared that backups are scheduled
+   * (tables/provisions.ts).
    */
   readonly recoveryDays?: number | undefined;
   /**
@@ -52,7 +54,10 @@ export interface Table {
 
 export interface Index {
   readonly name: string;
-  /** The index's own key attributes, without those of the table. */
+  /**
+   * The key attributes as the index's `KeySchema` declares them. For a local index, the hash attribute is the table's.
+   * The table's other key attributes, which each entry of an index also has, are not added here.
+   */
   readonly key: KeySchema;
   readonly projection: Projection;
 }

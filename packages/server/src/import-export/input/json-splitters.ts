@@ -11,7 +11,10 @@ type OnRecord = (json: string, start: TextPlace) => void;
 export interface JsonSplitter {
   /** Whether the records are lines. Then a malformed record does not prevent reading the next one. */
   readonly isByLine: boolean;
-  /** The number of buffered characters of the record that has not ended yet. */
+  /**
+   * The number of characters that are buffered, mainly those of the record that has not ended yet. Callers refuse the
+   * input if it grows too large, so that a missing bracket or line end cannot fill the memory.
+   */
   readonly pending: number;
   push(text: string, isLast: boolean, onRecord: OnRecord): void;
 }

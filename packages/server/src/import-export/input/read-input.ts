@@ -82,8 +82,8 @@ export async function* readInput(
 }
 
 /**
- * Warns if sort keys that consist of digits have different lengths. Sort keys are ordered as text, so "10" comes before
- * "9", which the user probably does not expect.
+ * Warns if sort keys among `items`, the input's first chunk, consist of digits and have different lengths. Sort keys
+ * are ordered as text, so "10" comes before "9", which the user probably does not expect.
  */
 function noteNumbers(items: readonly SourceItem[], onNote: (note: string) => void): void {
   const numbers = items.flatMap(({ entry }) => /^\d+$/.exec(entry?.sort ?? "") ?? []);

@@ -1,6 +1,7 @@
 /**
- * Validates a whole input before the import begins, so that a bad cell or character near its end does not leave a part
- * of it stored.
+ * Reads an import's input twice: first only to find errors, and then to import it. So an error near its end does not
+ * leave a part of it stored. `readTwice` parses everything in the first pass, and is used with `--numeric` or
+ * `--boolean`. `readChecked` verifies only the text encoding, and is used for all other regular files.
  */
 import { createReadStream } from "node:fs";
 import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
- * Turns the rows of CSV and TSV into import entries. The header is the first row that has the key's column, and finding
- * it also determines the delimiter.
+ * Turns the rows of CSV and TSV into import entries. Titles and notes may stand above the header, so it is found by the
+ * column names that the import needs, such as those of `--key`. Finding it also determines the delimiter.
  */
 import Papa from "papaparse";
 import { plural } from "../../terminal/output.js";
@@ -12,8 +12,9 @@ import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 import { numberOf, type DecimalMark } from "./numbers.js";
 
 /**
- * The delimiters with which the search for a table's header is tried. Those with a space come first, so they win a tie:
- * if the header has a space after each comma, the spaces before cells are taken as layout, and are removed in all rows.
+ * The delimiters that are tried to find the header of a CSV or TSV file. The one that splits the header into the most
+ * cells wins, and in a tie the earlier one. So if the header has a space after each comma, `", "` is chosen, and the
+ * spaces at the beginning of cells are then removed in all rows.
  */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
 /** How many rows are searched for the header, since titles and notes may stand above it. */
@@ -30,7 +31,7 @@ export interface TypedColumns {
   readonly numeric?: readonly string[] | undefined;
   /**
    * The decimal mark of numeric columns (`--decimal`). If it is undefined, the mark is a point, and thousands
-   * separators are not accepted.
+   * separators are not accepted. A file with semicolons then must not have an ambiguous number such as `1.234`.
    */
   readonly decimal?: DecimalMark | undefined;
   readonly boolean?: readonly string[] | undefined;
@@ -48,7 +49,10 @@ interface Header {
 export class TableReader {
   readonly #newline: "\n" | "\r";
   readonly #header: Header;
-  /** The indexes of the columns that form the key, followed by those of the sort key. */
+  /**
+   * The indexes of the columns that form the key, followed by those of the sort key. Without `--key`, they are those of
+   * the columns `key` and `value`.
+   */
   readonly #keyColumns: readonly number[];
   readonly #keyCount: number;
   /**
@@ -65,7 +69,8 @@ export class TableReader {
 
   /**
    * Finds the header in `head`, the text at the start of the input.
-   * @throws InputError if no row has the needed columns
+   * @throws InputError if no row has the needed columns, or if the header is unusable, for example because it has a
+   * name twice
    */
   constructor(
     head: string,
@@ -108,7 +113,8 @@ export class TableReader {
     const input = space === undefined ? this.#rest + text : withoutSpaces(this.#rest + text, delimiter);
     const { data, errors, meta } = this.#parse(input, delimiter, isLast);
     this.#rest = isLast ? "" : input.slice(meta.cursor);
-    // Ignore an error in the last, incomplete row: the next chunk of the input may complete it.
+    // Ignore errors in the rows above the header, and in the last, incomplete row, which the next chunk of the input
+    // may complete.
     const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
     const items: SourceItem[] = [];
     for (const [at, row] of data.entries()) {
@@ -117,7 +123,8 @@ export class TableReader {
         throw new InputError(`has a quotation mark in line ${line} that is not closed, or not doubled within its cell`);
       }
       for (const cell of row) if (cell.includes(this.#newline)) this.#line += cell.split(this.#newline).length - 1;
-      // Rows are split at line feeds, and a carriage return is removed here, so that a file may mix LF and CRLF.
+      // Unless the file ends its lines with CR alone, rows are split at line feeds. A carriage return before one is
+      // removed here, so that a file may mix LF and CRLF.
       if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
       if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
       const entry = this.#entryOf(row, line);
@@ -229,8 +236,8 @@ export class TableReader {
   }
 
   /**
-   * The indexes in `names` of the columns that `given` names, or of the columns `key` and `value` if the import has no
-   * `--key`. A missing column has the index -1.
+   * The indexes in the header `names` of the columns that `given` names, by default those of `--key` and `--sort`.
+   * Without `--key`, they are the indexes of the columns `key` and `value`. A missing column has the index -1.
    */
   #columnsIn(names: Row, given: Row = [...this.key, ...this.sort]): number[] {
     const placeOf = (wanted: string): number => placeIn(names, wanted);

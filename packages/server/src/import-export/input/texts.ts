@@ -10,7 +10,8 @@ export interface TextPiece {
 }
 
 /**
- * Yields the input as text. UTF-16 is detected, and anything else is read in `encoding`.
+ * Yields the input as text. It is read as UTF-16 if its first bytes are a byte order mark or Latin letters in that
+ * encoding, and otherwise in `encoding`.
  * @throws InputError for bytes that are invalid in that encoding. Guessing another one could store wrong characters.
  */
 export async function* textsOf(

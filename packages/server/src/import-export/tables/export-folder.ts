@@ -27,8 +27,8 @@ interface Listed {
 
 /**
  * Finds the data files of a DynamoDB export below `folder`. If the export has a manifest, it returns the files that
- * this lists, after verifying their checksums, and otherwise all `.json` and `.json.gz` files. The export may lie in a
- * subdirectory, as in a copy of its S3 bucket.
+ * this lists, after verifying the checksums that it has for them. Otherwise it returns all `.json` and `.json.gz` files
+ * that are not hidden. The export may lie in a subdirectory, as in a copy of its S3 bucket.
  * @throws InputError
  */
 export async function dataFilesIn(folder: string): Promise<string[]> {

@@ -14,13 +14,17 @@ export interface InputItem {
   readonly line: number;
   readonly json: string;
   readonly problem?: string;
-  /** Set if the record is valid JSON, but not in DynamoDB's typed form. */
+  /**
+   * Set if the record is valid JSON, but neither an item in DynamoDB's typed form nor an object `{"Item":{…}}`. An
+   * input whose first chunk has only such records is refused as a whole.
+   */
   readonly isOtherJson?: true;
 }
 
 /**
  * The most characters that an imported DynamoDB item's JSON may have; a longer one is refused without being sent to the
- * node. The limit is more than the JSON of any item within DynamoDB's 400 KB, and still fits into a request.
+ * node. It is as large as the node's limit for an item's stored JSON (`ITEM_JSON_BYTES_MAX`), and still fits into a
+ * request.
  */
 const ITEM_CHARS_MAX = 4 * 1024 * 1024;
 const NO_ITEM = 'is not a DynamoDB item, such as {"Item":{"id":{"S":"a"}}}';

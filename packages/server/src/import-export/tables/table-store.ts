@@ -1,6 +1,6 @@
 /**
- * Reads and writes the items of one DynamoDB table in bulk, over HTTP. Storing an item again changes nothing, so failed
- * requests are simply retried.
+ * Reads and writes the items of one DynamoDB table in bulk, over HTTP. A write stores a whole item, so sending it twice
+ * gives the same item, and a request with a temporary error is retried without an idempotency key.
  */
 import type { KvorumApi } from "../../rest-client/api.js";
 import { CliError } from "../../terminal/exit.js";
@@ -28,7 +28,7 @@ export class TableStore {
   readonly #path: string;
   /**
    * The cluster's id, read before the first request for items, to detect later that another cluster has taken over the
-   * URL. It resolves to undefined if the token may not see the members.
+   * URL. It resolves to undefined if it cannot be read, for example because the token may not see the members.
    */
   #cluster: Promise<string | undefined> | undefined;
 
@@ -40,8 +40,8 @@ export class TableStore {
   }
 
   /**
-   * Whether `name` is that of a DynamoDB table, of a bucket, or of both. Any name without a table counts as a bucket.
-   * The result is "both" only if the token may see the bucket, since an import needs no permission to list buckets.
+   * Whether `name` is that of a DynamoDB table, of a bucket, or of both. Any name without a table that the token may
+   * see counts as a bucket. Finding "both" needs the permission to list buckets. Without it, the result is "table".
    */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {
@@ -58,8 +58,9 @@ export class TableStore {
   }
 
   /**
-   * Writes a batch of items from a backup into the table. Each of `writes` is the JSON text of one write, in the form
-   * that `TableWrites` defines. With `ifAbsent`, existing items are kept. Returns the writes that the node has refused.
+   * Writes a batch of items from a backup into the table. Each of `writes` is the JSON text of an item's versions or of
+   * its deletion (`TableWrites` in api/rest/tables/schemas.ts). With `ifAbsent`, existing items are kept. Returns the
+   * writes that the node has refused.
    */
   restore(writes: readonly string[], ifAbsent: boolean): Promise<readonly Refused[]> {
     return this.#persist(() => this.#post("restore", `{"writes":[${writes.join()}],"ifAbsent":${ifAbsent}}`));

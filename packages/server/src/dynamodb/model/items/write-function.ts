@@ -1,6 +1,7 @@
 /**
- * A write of an item as a function on its register. It runs in the item's queue at the proposer, so no other write can
- * come between its condition and its change. design/formats/items.md has the bytes.
+ * The write of an item in a strongly consistent table, as a function that the proposer (the owner that leads Paxos for
+ * the item) runs on the stored item. It runs the functions of one item one after another, so no other write can come
+ * between a write's condition and its change. design/formats/items.md describes the encoding.
  */
 import {
   fail,
@@ -105,7 +106,10 @@ function rulesIn(json: string): WriteRules {
   throw new MalformedError("not the write of an item");
 }
 
-/** Turns a write's error into a failure that can be sent between nodes. {@link errorIn} turns it back. */
+/**
+ * Turns a write's error into a failure that can be sent between nodes. {@link errorIn} turns that into a DynamoDB error
+ * again: a failed condition stays one, and any other error becomes a ValidationException with the same message.
+ */
 export function refusalOf(error: unknown): Outcome<never> {
   const isCondition = error instanceof DynamoError && error.type === "ConditionalCheckFailedException";
   return isCondition
@@ -147,8 +151,8 @@ const SHOWING = '{"Item":';
 
 /**
  * The JSON of the item that a write's failure carries, if its condition has failed and the request has asked for the
- * item in that case. Otherwise undefined. That includes a failure that is replayed from a deduplication record, which
- * has only a text message as its detail.
+ * item in that case. Otherwise undefined. It is also undefined for a retry whose failure is replayed from a
+ * deduplication record, because that failure has only a text message as its detail.
  */
 export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
   return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;

@@ -1,4 +1,7 @@
-/** One write of an item: what can be checked before the item is read, and what the write then makes of it. */
+/**
+ * The write of one item in two steps. `planWrite` rejects what is invalid whatever the stored item is, and `applyWrite`
+ * then tests the condition on the stored item and computes the new one.
+ */
 import { DynamoError, invalid, itemMismatch, SchemaMismatch } from "../errors.js";
 import { holds } from "../expressions/evaluate.js";
 import { project } from "../expressions/project.js";
@@ -48,8 +51,8 @@ export interface ItemWrite {
 export interface WriteRules extends Options {
   readonly action: Action;
   /**
-   * The table's key and indexes. Set only if the write needs them: to compute its consumed capacity, or to check an
-   * update against index keys.
+   * The table's key and indexes. Set only if the write needs them: to compute its consumed capacity, or to refuse an
+   * update that would give an index's key attribute an invalid value, such as one of the wrong type.
    */
   readonly table?: { readonly key: KeySchema; readonly indexes: readonly Index[] } | undefined;
 }

@@ -1,4 +1,7 @@
-/** The keys that a Query selects: as a range of the texts under which they are ordered, and as a test of an item. */
+/**
+ * Turns a Query's key condition into two forms: `boundsOf` gives the range of stored key texts (`keyText`) to read, and
+ * `isInRange` tells whether a given item satisfies the condition.
+ */
 import type { Bounds } from "@kvorum/core";
 import { holds } from "../expressions/evaluate.js";
 import type { KeyRange } from "../expressions/key-condition.js";

@@ -1,6 +1,6 @@
 /**
- * Picks the first page of a local index from items that arrive in any order. It keeps only about one page of them in
- * memory.
+ * Picks the next page of a strongly consistent Query of a local index, by sorting items that arrive in any order by
+ * their key in the index. It keeps only about one page of them in memory.
  */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";

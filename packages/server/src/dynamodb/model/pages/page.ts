@@ -32,10 +32,7 @@ export class Page {
   readonly shown: Uint8Array[] = [];
   #count = 0;
   #last: Uint8Array | undefined;
-  /**
-   * The total size of the items that were read for this page so far, by Amazon's rules, apart from those in
-   * {@link #unsized}, which are not measured yet.
-   */
+  /** The part of {@link size} that has been measured so far, in bytes. It lacks the items in `#unsized`. */
   #bytes = 0;
   #unsized: Uint8Array[] = [];
   /**
@@ -110,7 +107,10 @@ export class Page {
     return attributesIn(stored, namesOfKeys([table, index]));
   }
 
-  /** The size of all items that were read, by Amazon's rules. */
+  /**
+   * The bytes that were read for this page, by Amazon's rules. In an index, an item counts with its projected
+   * attributes, plus its whole size if it had to be fetched from the table.
+   */
   get size(): number {
     for (const stored of this.#unsized) this.#bytes += storedSize(stored);
     this.#unsized = [];

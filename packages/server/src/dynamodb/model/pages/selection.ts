@@ -1,4 +1,7 @@
-/** What a Query or a Scan asks for, checked against its table. PartiQL's SELECT asks the same way. */
+/**
+ * Turns the parameters of a Query, a Scan or a PartiQL SELECT into a `Selection`: the table or index to read, the key
+ * range, the filter and the projection. Parameters that do not fit the table's definition are rejected.
+ */
 import { invalid, invalidParameter, noSuchIndex, UnconfirmedRefusal } from "../errors.js";
 import { keyRangeOf, type KeyRange } from "../expressions/key-condition.js";
 import { pathsOf, type Condition, type KeyCondition, type Path, type Projection } from "../expressions/tree.js";
@@ -19,7 +22,10 @@ export interface Asked {
    */
   readonly isOlder?: boolean | undefined;
   readonly projection?: Projection | undefined;
-  /** Whether the caller wants whole items from an index, and not what the index holds. */
+  /**
+   * Whether the request wants whole items (`Select: ALL_ATTRIBUTES`), and not only the attributes that an index
+   * projects.
+   */
   readonly isWhole?: boolean | undefined;
   readonly isConsistent: boolean;
   readonly isReverse?: boolean | undefined;
@@ -46,9 +52,9 @@ export interface Selection extends Asked {
 }
 
 /**
- * Checks the parameters of a Query, a Scan or a SELECT against the table's definition, and finds the index and the key
- * range to read.
- * @throws DynamoError if the table or the index cannot be read like this
+ * Validates the parameters of a Query, a Scan or a SELECT against the table's definition, and finds the index and the
+ * key range to read.
+ * @throws DynamoError for example if the index does not exist, or if a Query's filter names a key attribute
  */
 export function selectionOf(table: Table, asked: Asked): Selection {
   const { keyCondition, startKey, filter, projection = [] } = asked;

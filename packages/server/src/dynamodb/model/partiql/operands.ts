@@ -1,4 +1,7 @@
-/** The lower half of PartiQL's grammar: literals, parameters, paths, functions and the predicates of WHERE. */
+/**
+ * The part of the PartiQL parser for literals, parameters, paths, functions and the predicates of a WHERE. parser.ts
+ * extends it to whole statements.
+ */
 import { type DynamoError, invalid, rewording } from "../errors.js";
 import { Grammar } from "../expressions/grammar.js";
 import type { Syntax } from "../expressions/meaning.js";
@@ -165,7 +168,7 @@ export abstract class Operands extends Grammar {
 
   /**
    * Parses a literal, or a `?` that stands for the statement's next parameter. A literal passes through `readValue`,
-   * which sorts its sets and checks its depth.
+   * like the values of other requests, which sorts its sets and rejects it if it is nested too deeply.
    */
   private value(): AttributeValue {
     return this.take("?") ? this.parameter() : readValue(this.literal(ROOT));

@@ -1,4 +1,4 @@
-/** The statements of DynamoDB's subset of PartiQL. */
+/** Parses the statements of DynamoDB's subset of PartiQL, its SQL-like query language. */
 import { invalid } from "../errors.js";
 import { actionOf, checkDisjoint, conditionOf } from "../expressions/meaning.js";
 import { type Action, type Condition, isSamePath, type Path } from "../expressions/tree.js";

@@ -1,4 +1,7 @@
-/** Checks a statement against its table, and turns it into the reads or the write of the item operations. */
+/**
+ * Validates a parsed PartiQL statement against its table, and turns it into the same reads or write that operations
+ * such as Query, PutItem and UpdateItem use.
+ */
 import { invalid, UnconfirmedRefusal } from "../errors.js";
 import type { KeyRange } from "../expressions/key-condition.js";
 import { type Condition, type Path, pathsOf, valueAt } from "../expressions/tree.js";
@@ -14,9 +17,10 @@ import { checkType, isPlainQuery, itemNamedBy, keyOfWrite } from "./where.js";
 const allOf = (conditions: readonly Condition[]): Condition => ({ op: "AND", conditions });
 
 /**
- * Rejects a PartiQL statement whose key is incomplete or of the wrong type, or whose index cannot be used, with the
- * error messages that Amazon has for PartiQL. Transactions skip this check. A wrong key cancels them later, with the
- * message that PutItem or GetItem would give.
+ * Rejects a PartiQL write whose key is incomplete, a write or a SELECT of one item whose key has the wrong type, and a
+ * SELECT from an index that is missing or has a multi-attribute key. It uses the error messages that Amazon has for
+ * PartiQL. Transactions skip this check: a key of the wrong type cancels them later, with the message that PutItem or
+ * GetItem would give.
  */
 export function checkStatement(table: Table, statement: Statement): void {
   if (statement.kind === "insert") return checkKeyTypes(table, statement.item);
@@ -105,8 +109,8 @@ export function planSelect(table: Table, select: Select, isConsistent: boolean):
 }
 
 /**
- * The key that a SELECT in a batch or a transaction reads; its values are not checked yet. The WHERE must consist of
- * that key alone.
+ * The key of the one item that a SELECT in a batch or a transaction reads. Throws unless the WHERE consists of the
+ * table's key alone. It does not validate the types and sizes of the key's values.
  */
 export function keyOfSelect(table: Table, { index, where }: Select, api: string): Item {
   const named = index === undefined ? itemNamedBy(where, table.key) : undefined;

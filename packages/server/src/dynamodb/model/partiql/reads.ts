@@ -35,7 +35,10 @@ const PLANNED_MAX = { operands: 2_000_000, terms: 20_000 };
 
 const firstValue = ({ values }: KeyTerm): KeyValue => values[0] as KeyValue;
 
-/** The key ranges that a SELECT must read. Undefined if it does not fix the partition key, and so needs a scan. */
+/**
+ * The key ranges that a SELECT must read. Undefined if its WHERE does not limit the partition key to a list of values,
+ * so that it needs a scan.
+ */
 export function readsOf(
   where: Condition | undefined,
   order: readonly Ordering[],

@@ -76,8 +76,9 @@ export function keyOfWrite(where: Condition | undefined, schema: KeySchema): Ite
 }
 
 /**
- * Whether the WHERE could be a Query's key condition and filter: each key attribute appears in at most one comparison
- * or IN, and the partition key does appear.
+ * Whether the WHERE could be a Query's key condition and filter: the partition key appears, and each key attribute
+ * appears in at most one of the parts that are joined by AND, which is a comparison or an IN. Like a Query, such a
+ * SELECT must not filter by attributes that its index does not project.
  */
 export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   return attributesOf(schema).every(({ name }, at) => {

@@ -38,8 +38,9 @@ export interface ShardIterator {
 }
 
 /**
- * Encodes a shard iterator, the token with which a client reads on in a table's stream. It includes `nowMs`, by which
- * it expires. It needs no signature, because each request that brings one is checked for its permissions on the table.
+ * Encodes a shard iterator, the token with which a client continues to read a table's stream. It includes the time
+ * `nowMs`, because it expires 15 minutes later. It needs no signature: a forged one gains nothing, because each request
+ * that brings one must have the permission to read the table.
  */
 export function iteratorText({ arn, position, fromMs }: ShardIterator, nowMs: number): string {
   const numbers = [position.page, position.offset, nowMs, fromMs].map(Math.floor);

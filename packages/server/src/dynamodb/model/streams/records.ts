@@ -25,8 +25,8 @@ const EVENTS = {
 export const shardOf = (table: Table, stream: Stream): string => `${table.id}/${stream.label}`;
 
 /**
- * What the node needs to turn each change of the table into a stream record. Undefined unless the table has an enabled
- * stream.
+ * What the node needs to turn each change of the table into a stream record. A write that leaves its item as it was
+ * gives no record. Undefined unless the table has an enabled stream.
  */
 export function recorderOf(table: Table | undefined): Recorder | undefined {
   const stream = table && enabledStream(table);

@@ -41,8 +41,8 @@ export const tableDefinition = z.strictObject({
 export type TableDefinition = z.infer<typeof tableDefinition>;
 
 /**
- * The parts of a table's definition that are fixed when it is created. A restore into an existing table fails if one of
- * them differs.
+ * The parts of a table's definition that are fixed when it is created. If one of them differs in a backup, a restore
+ * must delete the existing table and create it again, because `tableWith` refuses to change them.
  */
 export const FIXED_PARTS = ["key", "isAvailable", "localIndexes"] as const;
 

@@ -4,8 +4,8 @@ import { enabledStream, WRITES_TAG, type Stream, type Table } from "../table.js"
 import type { StreamMembers } from "./members.js";
 
 /**
- * How long a disabled stream stays in its table's definition, and can still be read: one day. It may go sooner if the
- * table gets more than `STREAMS_MAX` streams.
+ * A disabled stream can be read for one day (`streamRetentionMs`), so it stays in its table's definition for this long.
+ * It is removed when a stream is next enabled after that, or sooner if the table gets more than `STREAMS_MAX` streams.
  */
 const KEPT_MS = 24 * 3_600_000;
 const STREAMS_MAX = 10;

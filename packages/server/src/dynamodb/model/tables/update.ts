@@ -1,4 +1,4 @@
-/** What an UpdateTable makes of a table. */
+/** Validates an UpdateTable request, and computes the table's definition after it. */
 import { DynamoError, invalid, invalidParameter } from "../errors.js";
 import { indexNamed, type GlobalIndex, type Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";

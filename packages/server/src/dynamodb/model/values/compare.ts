@@ -1,4 +1,7 @@
-/** Order and equality of canonical values. */
+/**
+ * Order and equality of DynamoDB's attribute values. They must be in the canonical form that `readValue` returns, with
+ * sorted sets and one spelling for each number, because equality compares their texts.
+ */
 import { compareNumbers } from "./number.js";
 import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./value.js";
 import type { AttributeValue, Item, KeyType, SetType } from "./value.js";
@@ -40,7 +43,7 @@ export function sortMembers(type: SetType, members: string[]): string[] {
 
 /**
  * Compares two values, and returns a negative number, zero or a positive number. It is NaN if their types differ or
- * have no order, so that every comparison with the result is false.
+ * have no order, so that `<`, `<=`, `>` and `>=` with the result are all false.
  */
 export function compareValues(a: AttributeValue, b: AttributeValue): number {
   const type = typeOf(a);

@@ -73,8 +73,8 @@ function pointOf(number: string): number {
 }
 
 /**
- * Compares two canonical numbers without parsing them. If they have the same sign and equally many digits before the
- * point, they compare like their texts.
+ * Compares two numbers in the form that `readNumber` returns, without parsing them. If they have the same sign and
+ * equally many digits before the point, their absolute values compare like their texts.
  */
 export function compareNumbers(a: string, b: string): number {
   if (a === b) return 0;
@@ -85,8 +85,9 @@ export function compareNumbers(a: string, b: string): number {
 }
 
 /**
- * A number's size by Amazon's rules: a byte for the exponent, one for each pair of digits counted from the point, and
- * one for a minus.
+ * A number's size by Amazon's rules: a byte for the exponent, one for a minus, and one for each pair of digits from the
+ * first significant digit to the last. The digits are paired outward from the decimal point, so 12 has one pair and 1.2
+ * has two.
  */
 export function numberSize(number: string): number {
   if (number === "0") return 1;
@@ -105,8 +106,8 @@ const complement = (digits: string): string => digits.replace(/\d/g, (digit) => 
 
 /**
  * A text that sorts as the number does. Zero is `1`. A positive number is `2`, then its exponent plus 130 in three
- * digits, then its significant digits. A negative number is `0`, then the nines' complement of those digits, then `~`.
- * That last character sorts after all digits, which puts -1.2 after -1.23.
+ * digits, then its significant digits. A negative number is `0`, then the nines' complement of both of those parts,
+ * then `~`. That last character sorts after all digits, which puts -1.2 after -1.23.
  */
 export function sortableNumber(number: string): string {
   if (number === "0") return "1";

@@ -1,5 +1,6 @@
 /**
- * Checks the values of a request, and returns them in their canonical form. What has that form already is not copied.
+ * Validates the attribute values of a request, and returns them in canonical form, so that equal values have equal
+ * contents: numbers have no exponent and no needless zeros, and sets are sorted.
  */
 import { type DynamoError, echo, invalid, invalidParameter } from "../errors.js";
 import { asArray, asBoolean, asObject, asString, unreadable } from "../json.js";

@@ -1,4 +1,7 @@
-/** Finds a part in a text, a list or a set, in a time that grows with the sum of their sizes (I523). */
+/**
+ * The functions `contains` and `begins_with` of DynamoDB's expressions. A search takes a time that grows with the sum
+ * of the sizes of the searched and the sought value, and not with their product (I523).
+ */
 import { canonicalJson, type Json } from "@kvorum/core";
 import { remembered } from "../remembered.js";
 import { equalValues, FEW } from "./compare.js";
@@ -20,8 +23,8 @@ const searchesIn = remembered((_parts: readonly unknown[]) => ({ count: 0 }));
 
 /**
  * Counts a search in a list or set, and tells whether it is now worth building a hash set of its elements, instead of
- * going through them. An expression can search one list 150 times, and building that set costs as much as several
- * searches.
+ * going through them. Building it costs as much as several searches, but the limit of 300 operators lets one expression
+ * call `contains` on the same list 150 times.
  */
 const isSearchedOften = (parts: readonly unknown[]): boolean => parts.length > FEW && ++searchesIn(parts).count > 4;
 
