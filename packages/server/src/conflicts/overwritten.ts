@@ -57,7 +57,7 @@ export async function restoreVersion(
 /**
  * Brings back a value that was discarded when a conflict at one path of a document was resolved. It is written as an
  * edit of the current document, which changes only that path, and recreates the objects around it if they were removed
- * (I925).
+ * (I925). An item of a DynamoDB table is written as a whole instead, and only if it has no other conflict.
  */
 async function restoreCandidate(
   keys: NodeKeys,

@@ -79,7 +79,8 @@ function summaryOf({ versions, reason, bases }: ConflictStory): string {
  * because the display has each version's time next to it anyway.
  */
 function detailOf(versions: readonly Sibling[]): string {
-  // The versions are sorted by timestamp here, because the caller's order lists an expiry first even if it came later.
+  // The versions are sorted by timestamp here. In the caller's order, the tombstone of an expired item comes first even
+  // if it was written later.
   const [first, second] = versions.toSorted((a, b) => a.stamp - b.stamp);
   if (first === undefined || second === undefined || versions.length > 2) return "";
   const name = (version: Sibling): string => nameOf(versions, versions.indexOf(version));
@@ -90,7 +91,7 @@ function detailOf(versions: readonly Sibling[]): string {
 
 /**
  * How a sentence refers to a version's writer: by name, or by the version's letter (A, B, …) if the name is unknown or
- * several versions share it.
+ * several versions have a writer of that name.
  */
 function nameOf(versions: readonly Sibling[], at: number): string {
   const writer = versions[at]?.origin.writer;

@@ -38,8 +38,8 @@ import type { Undecided, Way } from "./rules.js";
 
 export interface Decision {
   /**
-   * The resolution's ID; by default a random one. A caller that chooses it can undo the resolution even if the call has
-   * failed.
+   * The resolution's ID; by default a random one. An undo needs it, so a caller that chooses it can undo a resolution
+   * that has taken effect although the call has failed.
    */
   readonly id?: string;
   /**
@@ -49,8 +49,8 @@ export interface Decision {
   readonly context: Uint8Array;
   /**
    * The key's encoded state, as the client got it together with `context` (shown-state.ts). It supplies the versions
-   * that the person has seen, even if other writes have replaced them since. Without it, they are taken from the key's
-   * current state.
+   * that the person has seen, even if other writes have replaced them since. Without it, the versions being resolved
+   * are those of the key's current state that `context` covers.
    */
   readonly state?: Uint8Array | undefined;
   /**
@@ -59,13 +59,15 @@ export interface Decision {
    */
   readonly isDocument?: boolean | undefined;
   /**
-   * Set if this is the save of an edited document, which a client may send more than once. The write's idempotency key
-   * is derived from it, so that a resend with the same `id` has no further effect.
+   * Set if this is the save of an edited document, which a client may send more than once. It names the caller and the
+   * read that was edited, and the write's idempotency key is derived from these. A resend must have the same `id` too,
+   * and then has no further effect.
    */
   readonly saver?: Saver | undefined;
   /**
    * What to write: a delete, the merge of the shown versions, or a value. If a value's content type or expiry is left
-   * out, it is taken from the versions that `context` covers.
+   * out, it comes from the shown version that has the same bytes. If none has, the value gets the content type that all
+   * shown values share, or else a generic one, and the latest of their expiry times.
    */
   readonly result:
     | { readonly delete: true }
@@ -104,7 +106,10 @@ export interface Resolved {
   readonly questions: number | undefined;
 }
 
-/** Thrown if a resolution asks for the merge of the versions, but that merge has conflicts. */
+/**
+ * Thrown if a resolution asks for the merge of the versions, but the rule cannot give a result, for example because the
+ * merge has conflicts that it leaves open. `undecided` says why.
+ */
 export class Unmerged extends Error {
   override readonly name = "Unmerged";
 
@@ -302,8 +307,8 @@ function refusal(detail: string): NodeFailure {
 }
 
 /**
- * Turns the result that was chosen for a conflict into a write. A content type or expiry that it lacks is taken from
- * `shown`, the versions being resolved.
+ * Turns the result that was chosen for a conflict into a write. A content type or expiry that it lacks is derived from
+ * `shown`, the versions being resolved, as {@link Decision.result} describes.
  * @throws NodeFailure if the expiry is invalid, or if the write would remove more than was chosen: a delete without a
  * context, or a value that has already expired
  */
@@ -331,8 +336,9 @@ function writeOf(
 }
 
 /**
- * Stores `decided`, the data for undoing a new resolution, as the record of the key's resolutions, with `entry` as its
- * newest resolution and those of the previous record after it. Returns the stored entry and the previous record.
+ * Stores `decided`, the data for undoing a new resolution, as the record of the key's resolutions. `entry` becomes its
+ * newest resolution, followed by the latest ones of the previous record. Returns the stored entry and the previous
+ * record.
  */
 async function record(
   keys: NodeKeys,

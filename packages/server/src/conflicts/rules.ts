@@ -1,7 +1,7 @@
 /**
- * Resolves a conflict by a rule, without a person. All rules but `newest` run the three-way merge, and differ in how
- * they resolve the conflicts that it leaves. A conflict that a rule cannot resolve without losing data remains, and the
- * reason is reported.
+ * Resolves a conflict by a rule, without a person. `newest` keeps the newest version, and discards the others. All
+ * other rules run the three-way merge, and differ in how they resolve the conflicts that it leaves. A conflict that the
+ * rule does not apply to remains, as one between strings does under `higher`, and the reason is reported.
  */
 import { abridged, compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
 import type { Held, Json, Merge, MergeVersion, OpenPath, Sibling } from "@kvorum/core";
@@ -24,7 +24,8 @@ export interface Undecided {
 
 /**
  * How a rule for resolving conflicts chooses among the conflicting `values` of one path, which have the oldest first. A
- * result of undefined leaves the conflict unresolved. The rules that are missing here make no choice for single paths.
+ * result of undefined leaves the conflict unresolved. Two rules are missing here: `merge` leaves every conflict
+ * unresolved, and `newest` takes a whole version.
  */
 const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | undefined>>> = {
   union: joinedLists,
@@ -71,9 +72,9 @@ function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefin
   if (choose === undefined) return undefined;
   if (order !== undefined || (way === "prefer-newest" && kind === "conflict")) return candidates.at(-1);
   const values = candidates.flatMap(({ value }) => (value === undefined ? [] : [value]));
-  // If a version is known to have removed the field, that conflicts with the others' changes, and the rule does not
-  // resolve it. Without change records (the kind `unknown`), the version may never have had the field, so the field is
-  // kept.
+  // If a version is known to have removed the field, that conflicts with the others' changes, and neither `union` nor
+  // `higher` resolves it. Without change records (the kind `unknown`), the version may never have had the field, so the
+  // field is kept.
   if (kind === "conflict" && values.length < candidates.length) return undefined;
   const value = values.length === 1 ? values[0] : choose(values);
   return value === undefined ? undefined : { value };

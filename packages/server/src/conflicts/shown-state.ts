@@ -1,8 +1,8 @@
 /**
  * The key's state as it was shown to a person. A person takes minutes to resolve a conflict, and meanwhile any write of
- * the document replaces the versions that were shown. So the client gets the encoded state, and sends it back with the
- * resolution. The resolution's change record can then say exactly what the person has changed, and writes to other
- * paths are not lost (I641).
+ * the document replaces the versions that were shown. So the client gets the encoded state, unless that is too large,
+ * and sends it back with the resolution. The resolution's change record can then say exactly what the person has
+ * changed, and writes to other paths are not lost (I641).
  */
 import { MalformedError, limits, peekContext, type KeyState } from "@kvorum/core";
 import { NodeFailure } from "../base/node-failure.js";

@@ -1,6 +1,7 @@
 /**
  * JSON documents that the nodes keep in the store itself, in a bucket of their own: replicated, repaired and expiring
- * as any other key. Two nodes may change one at the same time. Then it has siblings, which the next reader merges.
+ * as any other key. Two nodes may change one at the same time. Then it has siblings, which each reader merges, until
+ * the next change replaces them.
  */
 import { SYSTEM_BUCKET, live } from "@kvorum/core";
 import type { z } from "zod";

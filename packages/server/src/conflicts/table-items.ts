@@ -1,4 +1,7 @@
-/** What the inbox must know of the items of DynamoDB's tables: how people name them, and which values they can have. */
+/**
+ * What the tools for resolving conflicts must know of the items of DynamoDB's tables: how people name them, and which
+ * values they can have.
+ */
 import type { Sibling } from "@kvorum/core";
 import { DynamoError } from "../dynamodb/model/errors.js";
 import { checkIndexKeys } from "../dynamodb/model/items/entries.js";
@@ -42,7 +45,8 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 
 /**
  * Checks that the value which resolves a conflict in a DynamoDB table is a valid item with an unchanged key, and
- * returns the write in the form that the table stores (I407). `shown` are the versions being resolved.
+ * returns the write in the form that the table stores (I407). A delete is always accepted. `shown` are the versions
+ * being resolved: a value that one of them already has need not fit the key types of the table's indexes.
  * @throws NodeFailure if the value is no valid item of this table, or has another key
  */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
@@ -65,7 +69,8 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
   const { key, sort } = namesOfKey(table.key, item);
   if (key !== name.key || sort !== name.sort) throw refusal("its key attributes can't be changed");
   if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
-  // The write has no TTL of its own, because a table's item expires only by the table's TTL attribute.
+  // A `ttlSeconds` of 0 keeps the bucket's TTL from applying, because a table's item expires only by the table's TTL
+  // attribute.
   return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
 }
 

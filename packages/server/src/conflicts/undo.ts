@@ -1,7 +1,7 @@
 /**
  * Undoes a resolution, without reverting any other write (I238). It is not enough that the key holds no other version:
  * a later write may have expired, and a later delete's tombstone may be gone. So the key's state must show that the
- * resolution was its last write.
+ * resolution was its last write. The exception is a resolution that was a delete, once nothing is left of the key.
  */
 import {
   asRestoring,
@@ -38,8 +38,9 @@ const TRIES_MAX = 3;
 
 /**
  * Undoes the conflict resolution `id`. It restores the versions that the resolution replaced, in one write, each with
- * its content type, expiry and change record. Versions that have expired since are left out. Returns how many of the
- * restored versions are values, and not deletes. Repeating the undo has no further effect.
+ * its content type and expiry. Several values also get their change records back, unless they are too large, so that
+ * they merge as before. Versions that have expired since are left out. Returns how many of the restored versions are
+ * values, and not deletes. Repeating the undo has no further effect.
  */
 export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
   for (let tries = 1; ; tries++) {

@@ -39,16 +39,16 @@ export class BulkItems {
 
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
     const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
-    // By default, one owner is enough for the Scan of an eventually consistent table. This one needs a quorum, because
-    // a single owner may lack acknowledged items, and the export would still look complete.
+    // If no read quorum can be reached, the Scan of an eventually consistent table normally reads from a single owner.
+    // This one fails instead, because that owner may lack acknowledged items, and the export would still look complete.
     const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
     return (await withPauses(parsingBody(page as Uint8Array))) as ScanPage;
   }
 
   put(Item: unknown): Promise<unknown> {
     const context = this.#contextOf("PutItem");
-    // The write is dropped if its client has disconnected. That client may have sent a newer item since, which this one
-    // must not replace.
+    // The write is dropped if its token is no longer valid, or if its client has disconnected. That client may have
+    // sent a newer item since, which this one must not replace.
     const obstacle = context.obstacle?.();
     if (obstacle !== undefined) return Promise.reject(new NodeFailure(obstacle));
     return perform(putItem, { TableName: this.#table.name, Item }, context);

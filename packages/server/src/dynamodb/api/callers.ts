@@ -12,10 +12,11 @@ export interface Sender {
 }
 
 /**
- * Authenticates a request in two steps. This call checks the headers, so that the body of an unknown sender is never
- * read. The returned function checks the signature over the body, and only then gives the sender. Both throw
- * DynamoError. `isConfirmed` says that this member has just synchronized with a majority, so that an unknown access key
- * is rejected for good. In a cluster that requires no tokens, nothing is checked.
+ * Authenticates a request in two steps. This call rejects an unknown access key, and a signature with a wrong time or
+ * scope, so that the body of such a request is never read. The returned function verifies the signature over the body,
+ * and only then gives the sender. Both throw DynamoError. `isConfirmed` says that this member has just synchronized
+ * with a majority. Without that, a well-formed access key that it does not know gives an `UnconfirmedRefusal`, because
+ * the key may be new. In a cluster that requires no tokens, every request is accepted.
  */
 export function authenticate(
   access: AccessControl,

@@ -1,4 +1,4 @@
-/** DynamoDB's API: every request is a POST of JSON, and a header names its operation. */
+/** DynamoDB's API: each operation is a POST of JSON, whose header `X-Amz-Target` names the operation. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createGunzip } from "node:zlib";
 import { JSON_PIECE_BYTES, type Clock } from "@kvorum/core";
@@ -71,9 +71,10 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   const isProbe = method === "GET" || method === "HEAD";
   const operation = isProbe ? undefined : (target?.name ?? "other");
   begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
-    // `admitsPage` checks `Origin` and `Host`, so that a foreign web page cannot reach this node through a browser.
-    // That is skipped for a signed request that does not come from a browser, so that it may use any host name for this
-    // node. That is safe because its signature covers `Host`, and is verified below.
+    // `admitsPage` rejects a request whose `Origin` or `Host` is not allowed, so that a foreign web page cannot reach
+    // this node through a browser. In a cluster that requires tokens, that is skipped for a signed request that does
+    // not come from a browser, so that it may use any host name for this node. That is safe because its signature
+    // covers `Host`, and is verified below.
     const isChecked = target !== undefined && served.access.isRequired && isSignedByProgram(request);
     if (!isChecked && !exchange.admitsPage("", CORS)) return;
     exchange.refuseIfStopping();
@@ -82,7 +83,8 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
     if (isProbe) return answerProbe(served, exchange);
     if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
     // A member that has just started or was paused first fetches the cluster metadata that it has missed, and the
-    // request waits for that. The member may not have heard that the access key was created or revoked (I445).
+    // request waits for that for at most a second. The member may not have heard that the access key was created or
+    // revoked (I445).
     if (served.node.isCaughtUp()) take(served, exchange, target);
     else served.node.whenCaughtUp(() => exchange.run(() => take(served, exchange, target)));
   });
@@ -137,8 +139,9 @@ function unknown(target: string): DynamoError {
 }
 
 /**
- * Inflates a gzip body. Each inflated chunk is charged to the connection's memory at once, because many small
- * compressed bodies may be growing at the same time (I100).
+ * Inflates a gzip body. Each inflated chunk is counted against the node's memory budget for connections as soon as it
+ * exists. Counting only the finished body would let many small compressed bodies, which grow at the same time, exceed
+ * that budget unnoticed (I100).
  */
 async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array): Promise<Uint8Array> {
   if (encoding !== "gzip") throw unreadable(`The Content-Encoding ${echo(encoding)} is not supported`);

@@ -10,7 +10,8 @@ type Problem = HttpProblem | Failure;
 
 /**
  * Amazon's error type for each of Kvorum's error codes; all other codes become `InternalServerError` (500). The choice
- * decides whether SDKs retry, as they do after a status of 500 or 503, and after `ThrottlingException`.
+ * decides whether SDKs retry, as they do after a status of 500 or 503, and after `ThrottlingException`. So if a write
+ * may have taken effect, {@link errorOf} replaces a type that they do not retry by `ServiceUnavailable`.
  */
 const ERROR_TYPES: Partial<Record<Problem["code"], ErrorType>> = {
   "bad-parameter": "ValidationException",

@@ -30,10 +30,10 @@ import type { Registry } from "../catalog/registry.js";
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
 /**
- * Runs an operation, once this member has caught up with the others. A member that has just started or was paused may
- * still know a table that was replaced, and would acknowledge writes to it (I445). If the operation is refused only
- * because this member does not know of something, such as a new table (`UnconfirmedRefusal`), the member synchronizes
- * its metadata with a majority, and runs the operation once more.
+ * Runs an operation. A member that has just started or was paused first waits, for at most a second, for the metadata
+ * that it has missed. It may still know a table that was replaced, and would acknowledge writes to it (I445). If the
+ * operation is refused only because this member does not know of something, such as a new table (`UnconfirmedRefusal`),
+ * the member synchronizes its metadata with a majority, and runs the operation once more.
  */
 export async function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
   const { node } = context;
@@ -50,7 +50,7 @@ export async function perform(operation: Operation, request: unknown, context: C
 /**
  * Synchronizes this member's cluster metadata with a majority of the members, so that it knows every change of a table
  * that was acknowledged before this request.
- * @throws NodeFailure, which SDKs retry
+ * @throws NodeFailure if that fails, as when no majority responds in time
  */
 export async function confirm(context: Context): Promise<void> {
   await asked((reply) => context.node.confirm(context.options().timeoutMs, reply));
@@ -84,7 +84,10 @@ export interface Served extends Pick<Home, "account"> {
 export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
-  /** The statistics of hot keys, which are told of each read or write of a single item. */
+  /**
+   * The counters by which the node reports its most used keys. Each read or write of an item by its key is counted in
+   * them, unless it is part of a transaction.
+   */
   readonly hotKeys?: Pick<HotKeys, "saw"> | undefined;
   readonly caller: Caller;
   readonly requester?: Requester | undefined;
@@ -96,8 +99,9 @@ export interface Context extends Home, Omit<Served, "access"> {
   /** The ID that an SDK sends with every attempt of one call. Old SDKs send none. */
   readonly invocationId: string | undefined;
   /**
-   * Whether the sender uses the same invocation ID for all its calls, as tests with a fixed UUID generator do
-   * (sdk-marks.ts).
+   * Whether the invocation ID looks made up, as when a test has fixed the SDK's UUID generator, and the SDK is the one
+   * for Node.js or Python (sdk-marks.ts). Separate calls may then share the ID, so a request that is marked as a first
+   * attempt is not taken for a retry of an earlier one.
    */
   readonly hasFixedId?: boolean;
   /**
@@ -107,7 +111,10 @@ export interface Context extends Home, Omit<Served, "access"> {
   invocation?: bigint | undefined;
   /** The attempt's number according to the SDK, from 1. Even a first attempt may arrive twice, or after the second. */
   readonly attempt: number | undefined;
-  /** The request's JSON as it arrived, without compression. */
+  /**
+   * The request's JSON as it arrived, after decompression. Empty for the operations that an import, an export or a
+   * restore runs.
+   */
   readonly body: Uint8Array;
   /**
    * Until when the API retries the request's reads and writes after temporary failures, on the monotonic clock. At
@@ -121,8 +128,8 @@ export interface Context extends Home, Omit<Served, "access"> {
    */
   isConfirmed?: boolean;
   /**
-   * Whether reading a page of an eventually consistent table needs a quorum. By default one owner is enough. An export
-   * sets this, so that it misses no acknowledged item.
+   * Whether a page of an eventually consistent table must fail if no read quorum can be reached. By default it is then
+   * read from a single owner. An export sets this, because one owner may lack acknowledged items.
    */
   readonly needsQuorum?: boolean;
   /**
@@ -131,8 +138,9 @@ export interface Context extends Home, Omit<Served, "access"> {
    */
   readonly obstacle?: () => Failure | undefined;
   /**
-   * The options for one read or write that the request asks of the node, with the node's request timeout or the time
-   * that is left, whichever is less. A read is also cancelled when its client disconnects.
+   * The options for one read or write that the request asks of the node. Their timeout is the node's request timeout or
+   * the time until `deadlineAtMs`, whichever is less. If `kind` is "read", the read is also cancelled when its client
+   * disconnects.
    */
   options(kind?: "read" | "write"): RequestOptions;
   /**

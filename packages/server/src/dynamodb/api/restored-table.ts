@@ -94,8 +94,8 @@ export class RestoredTable {
   async #perform(operation: string, work: (context: Context) => Promise<object>): Promise<object> {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };
     const context = contextOf(this.served, this.exchange, sender, { operation, body: NO_BODY });
-    // The write is dropped if its client has disconnected. That client may have sent newer writes since, which this one
-    // must not replace.
+    // The operation is dropped if its token is no longer valid, or if its client has disconnected. That client may have
+    // sent newer writes since, which this one must not replace.
     const obstacle = context.obstacle?.();
     if (obstacle !== undefined) throw new NodeFailure(obstacle);
     return await perform(() => work(context), undefined, context);

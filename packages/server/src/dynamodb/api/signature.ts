@@ -1,6 +1,6 @@
 /**
- * Amazon's Signature Version 4: reads who claims to have signed a request, and checks that over the bytes that arrived
- * (I451).
+ * Amazon's Signature Version 4: reads which access key a request claims to be signed with, and verifies the signature
+ * against the headers and the body as they arrived (I451).
  */
 import { createHash, createHmac } from "node:crypto";
 import type { IncomingMessage } from "node:http";
@@ -60,9 +60,9 @@ export function readSignature(authorization: string | undefined): Signature {
 }
 
 /**
- * Checks the parts of an AWS signature that can be checked before the body is read: its time, its credential scope, and
- * that it covers the required headers. Returns the request's time in the format in which it is signed, such as
- * `20261226T131400Z`.
+ * Rejects a signature for the faults that show before the body is read: its time is more than 15 minutes from `nowMs`,
+ * its credential scope is not DynamoDB's for that day, or it does not cover the required headers. Returns the request's
+ * time in the format in which it is signed, such as `20261226T131400Z`.
  * @throws DynamoError
  */
 export function checkScope({ scope, signedHeaders }: Signature, request: SignedRequest, nowMs: number): string {

@@ -29,7 +29,8 @@ export class Catalog {
 
   /**
    * Keeps the catalog up to date with the node's bucket settings. Each table's definition is a setting of its bucket.
-   * Call this as soon as the node object has been built.
+   * Call this as soon as the node object has been built, because the catalog is empty until then, and the node asks it
+   * for each table's indexes and stream.
    */
   follow(buckets: Pick<TableBuckets, "follow">, log: Log): void {
     buckets.follow((bucket, definition) => {
@@ -60,14 +61,14 @@ export class Catalog {
     return this.#byBucket.get(bucket);
   }
 
-  /** All tables, sorted by name. */
+  /** All tables, sorted by name. If this node still knows several of one name, only the newest is included. */
   all(): Table[] {
     return [...this.#byName.keys()].sort().map((name) => this.find(name) as Table);
   }
 
   /**
-   * Calls `watcher` for each creation, change or deletion of a table from now on, before this node confirms that change
-   * to the member that made it. Returns the function that stops this.
+   * Calls `watcher` for each creation, change or deletion of a table from now on, as soon as this node learns of it.
+   * The call is synchronous, and the catalog already shows the change. Returns the function that stops this.
    */
   watch(watcher: TableWatcher): () => void {
     this.#watchers.add(watcher);

@@ -1,4 +1,7 @@
-/** What the core must be told of tables when a node is composed. */
+/**
+ * What the core needs from the DynamoDB API when a node is built: the functions that write items and tables, each
+ * bucket's indexes and stream, and which bucket holds which table.
+ */
 import type { KeyFunction, StartOptions } from "@kvorum/core";
 import { indexDefinitionsOf } from "../model/items/index-keys.js";
 import { MERGE_ITEM, STORE_MERGE } from "../model/items/merge-function.js";

@@ -1,4 +1,4 @@
-/** Makes an index that was added to a table `ACTIVE`, when the members have built it. */
+/** Makes an index that was added to a table `ACTIVE`, when enough members have built it to serve queries. */
 import type { Clock, Log, Node } from "@kvorum/core";
 import type { GlobalIndex, Table } from "../model/table.js";
 import { asked, NodeFailure } from "../../base/node-failure.js";
@@ -15,9 +15,9 @@ export interface IndexActivationOptions {
 
 const LOOK_MS = 200;
 /**
- * A new global index is marked `ACTIVE` once the members have built it, which is polled for in rounds. Normally only
- * the live member with the lowest name checks. It may be unable to activate one, for example with a full disk, so the
- * others also check, once in this many rounds.
+ * A new global index is marked `ACTIVE` once enough members have built it to serve a query of the whole table. That is
+ * polled for in rounds. Normally only the live member with the lowest name polls. It may be unable to activate an
+ * index, for example with a full disk, so the others also poll, once in this many rounds.
  */
 const LOOKS_OF_OTHERS = 25;
 const ASK_MS = 2_000;

@@ -1,11 +1,12 @@
-/** The items of a table in a page of its bucket. */
+/** Turns a page of keys that was read from a table's bucket into the table's items, as SDKs see them. */
 import { versionsOf, type PageItem, type Primitives } from "@kvorum/core";
 import { SHOW_ITEM } from "../model/items/computations.js";
 import { stateIn } from "../model/items/merging.js";
 import { computed } from "../../base/pacing.js";
 
 /**
- * The stored JSON of each item in the page, with concurrent versions merged. Deleted items are left out.
+ * The stored JSON of each item in a page of a table's bucket, with concurrent versions merged. An item whose newest
+ * version is a delete is left out.
  * @throws NodeFailure
  */
 export async function storedIn(primitives: Primitives, items: readonly PageItem[]): Promise<Uint8Array[]> {

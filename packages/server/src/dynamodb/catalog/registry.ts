@@ -46,7 +46,8 @@ export interface PendingOperation {
   readonly obstacle?: (() => Failure | undefined) | undefined;
   /**
    * Tells when the request arrived, and whether its sender is still waiting. The table is not changed if the sender has
-   * disconnected or timed out (I1140).
+   * disconnected or timed out, or if the request may have waited through a long pause of this process, during which the
+   * sender may have given up unnoticed (I1140).
    */
   readonly requester?: Requester | undefined;
 }
@@ -71,7 +72,10 @@ interface Change {
   readonly operation: OperationName;
   readonly isRetry: boolean;
   readonly requester: Requester | undefined;
-  /** When the first attempt began, on the monotonic clock. */
+  /**
+   * When the first attempt began, on the monotonic clock. For an SDK's retry that is not known, and this is the
+   * earliest time that is possible. The search for an earlier attempt's outcome must reach back to it.
+   */
   readonly beganAtMs: number;
   mayBeDecided: boolean;
 }
@@ -81,8 +85,8 @@ const ONLY_ASKING: TableChange = { ...replacing(undefined, undefined), answer: n
 const OVERTAKEN = fail("condition-failed", "another attempt of this change has come first").failure;
 const FORGOTTEN = "An earlier attempt of this call was answered, but that answer is not remembered: describe the table";
 /**
- * How long the register that held a table's definition is kept after the table's deletion, so that retries of the
- * deletion are recognized. After that it expires.
+ * How long the register that held a table's definition is kept once the table's deletion has been published, so that
+ * retries of the deletion are recognized. After that it expires, unless a new table has taken the name.
  */
 const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
@@ -128,7 +132,7 @@ export class Registry {
     this.#cluster = options.node.cluster().cluster;
     // A change of a table is first written to the table's register, and then published to all members as a bucket
     // setting. The register carries a flag (a *mark*) in between, because the member that makes the change may die.
-    // When the node reports such a flag, this member finishes the change.
+    // Every few seconds, an owner of the register reports a flag that is still there, and then finishes the change.
     options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
@@ -229,7 +233,7 @@ export class Registry {
 
   /**
    * The outcome that an earlier attempt of this request has stored in the deduplication record of the table's register;
-   * undefined if none has got that far.
+   * undefined if none has got that far. Throws if an earlier attempt has run, but its outcome is no longer stored.
    */
   async #firstAnswer(change: Change): Promise<Answer | undefined> {
     try {
@@ -294,8 +298,8 @@ export class Registry {
   }
 
   /**
-   * The content of the table's register after an edit has produced `table` and `tags`. If the definition has changed or
-   * the table is deleted, it gets a new revision.
+   * The content of the table's register after an edit has produced `table` and `tags`. A definition that has changed,
+   * or the one of a deleted table, gets a new revision, which is higher than all earlier ones of this name.
    * @throws NodeFailure if the definition could not be gossiped as a bucket setting, for example because it is too
    * large
    */
@@ -398,8 +402,9 @@ function isPassing(error: unknown): boolean {
 }
 
 /**
- * Whether the failure is a full or broken disk. A client's request is not retried after such a failure, because the
- * client does better to ask another member. But the background work that finishes a committed change of a table is.
+ * Whether the failure is a full or broken disk. This member does not retry a client's request after such a failure,
+ * because the client does better to ask another member. It does retry the background work that finishes a committed
+ * change of a table.
  */
 function isOfDisk(error: unknown): boolean {
   return error instanceof NodeFailure && ["storage-full", "storage-failed"].includes(error.problem.code);

@@ -9,12 +9,13 @@ export const ITEMS_EXTENT: Extent = {
   // The limit for the JSON's nesting depth. Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the
   // request's own fields add a few more.
   levels: 4 * NESTING_LEVELS_MAX,
-  // The limit for the fields of one object. DynamoDB's limit of 400 KB for an item leaves no room for more distinct
-  // attribute names, and no other map in a request is nearly as large.
+  // The limit for the number of fields in one object. An item within DynamoDB's limit of 400 KB cannot have more
+  // attributes than this, because each needs a distinct name. No other map in a request is nearly as large.
   members: 150_000,
   elements: ITEM_BYTES_MAX,
   // The limit for the number of all object fields and array elements together. A request has at most 16 MiB, and the
-  // shortest attribute value, {"L":[]}, counts as two of them in eight bytes.
+  // shortest attribute value, {"L":[]}, needs eight bytes for two of them: its field `L`, and its own place in a map or
+  // list. So a request of valid items cannot have more.
   parts: 4 * 1024 * 1024,
 };
 

@@ -71,9 +71,9 @@ export const invalidParameter = (message: string): DynamoError =>
   invalid(`One or more parameter values were invalid: ${message}`);
 
 /**
- * A ValidationException for a read or write that does not fit its table's schema, such as one with a key of the wrong
- * type. It has its own class because a transaction reports it differently: as that action's reason in a
- * `TransactionCanceledException`.
+ * A ValidationException for a read or write that does not fit its table, such as one with a key of the wrong type, or
+ * an update whose values alone exceed the size limit for an item. It has its own class because a transaction reports it
+ * differently: as that action's reason in a `TransactionCanceledException`.
  */
 export class SchemaMismatch extends DynamoError {
   constructor(message: string) {

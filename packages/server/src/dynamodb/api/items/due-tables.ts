@@ -1,16 +1,17 @@
 /**
  * Knows which tables may have expired items on this node, so that the other tables cost no work (I981). It reads a
- * table's earliest expiry from the node's own index, and reads it again only when that time has come, or when the index
- * has gained an entry. Repair and transfers add entries as any write does, so they need no code here.
+ * table's earliest expiry from the node's own index. It reads that again when the time has come, when the index has
+ * gained an entry, when the table's definition has changed, and after a rollback of the store or a jump back of the
+ * clock. Repair and transfers add entries as any write does, so they need no code here.
  */
 import { expiredAt, expiryIndexId, expiryMsOf } from "../../model/items/expiry.js";
 import type { Context } from "../operation.js";
 
 const UNKNOWN = Number.NEGATIVE_INFINITY;
 /**
- * If the clock goes back by more than this, all tables with a TTL attribute are searched for expired items again,
- * because what was found at the later time may be wrong. Smaller steps are ignored, because the cluster's time is
- * corrected by small steps all the time.
+ * If the clock goes back by more than this, all tables with a TTL attribute are searched for expired items again. A
+ * search ignores expiry times more than five years in the past, so one with a clock that was far ahead may have skipped
+ * items. Smaller steps are ignored, because the cluster's time is corrected by small steps all the time.
  */
 const STEP_BACK_MS = 60_000;
 
@@ -39,16 +40,16 @@ export class DueTables {
   }
 
   /**
-   * The buckets of the tables that may have expired items on this node now. {@link isDue} then checks each of them in
-   * the index.
+   * The buckets of the tables that may have expired items on this node now. The caller asks {@link isDue} whether each
+   * of them really has one, before it starts to search for items to delete.
    */
   candidates(): string[] {
     const { node, catalog } = this.#context;
     const nowMs = node.functions.earliestMs();
     const { rollbacks } = node.indexes.own;
-    // All tables are checked again if the store has rolled back writes, which can bring index entries back unnoticed,
-    // or if the clock has jumped back. Expiry times more than five years ago are ignored, so a clock that was far ahead
-    // has skipped items.
+    // All tables are looked up again if the store has rolled back writes on a full disk, which can bring removed index
+    // entries back without a notification, or if the clock has jumped back. A search ignores expiry times more than
+    // five years in the past, so while the clock was far ahead, it may have skipped items that are due now.
     if (rollbacks !== this.#rollbacks || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
     this.#rollbacks = rollbacks;
@@ -59,8 +60,9 @@ export class DueTables {
   }
 
   /**
-   * Whether this node has an expired item of the table, according to its local index of expiry times. This also notes
-   * the earliest expiry, so that the table is not checked again before then, unless the index changes.
+   * Whether this node has an expired item of the table, according to its local index of expiry times. False while that
+   * index is still being built. This also notes the earliest expiry, so that `candidates` leaves the table out until
+   * then, unless something happens that may make an item due sooner, such as a write.
    */
   async isDue(bucket: string): Promise<boolean> {
     const { node, catalog } = this.#context;
@@ -74,8 +76,8 @@ export class DueTables {
     );
     if (lowest === null) return false;
     const atMs = lowest === undefined ? UNKNOWN : expiryMsOf(lowest);
-    // The bucket's entry was deleted before the index was read. If it exists again, a write has changed the index
-    // meanwhile, and has set it to `UNKNOWN`. The read may have missed that write, so its result is then not stored.
+    // The bucket's entry was deleted before the index was read. If it exists again, it was set to `UNKNOWN` meanwhile,
+    // for example because of a write. The read may have missed that change, so its result is then not stored.
     if (!this.#earliestMs.has(bucket)) this.#earliestMs.set(bucket, atMs);
     return lowest !== undefined && atMs <= nowMs;
   }

@@ -49,8 +49,9 @@ export class Expirer {
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
   /**
-   * Whether the last round has made progress: it deleted an item, or found that its expiry had been extended. If so,
-   * the next page of expired items follows without a pause.
+   * Whether the last round has made progress: it deleted an item, or found that the item was already gone or no longer
+   * expired. A page of the search `others` counts only if it had no items of that second kind. After progress, the next
+   * page of expired items follows without a pause.
    */
   #hasAdvanced = false;
   #isStopped = false;

@@ -33,13 +33,14 @@ export type Calling = Pick<
 >;
 
 /**
- * The temporary failures after which the DynamoDB API retries a read or write itself, before it responds to the SDK.
- * `stopping` is not among them: a stopping node reports that at once, so that the SDK's retry can reach another node.
+ * The temporary failures after which the DynamoDB API retries a read or write itself, before it responds to the SDK. An
+ * `overloaded` that is due to a lack of memory is an exception (see {@link held}). `stopping` is not among them: a
+ * stopping node reports that at once, so that the SDK's retry can reach another node.
  */
 const PASSING: readonly FailureCode[] = ["quorum-not-met", "overloaded", "transaction-conflict"];
 /**
  * The upper bound of the random pause before a request's first internal retry. The bound doubles with each further
- * failure, up to `PAUSE_MAX_MS`.
+ * failure, up to `PAUSE_MAX_MS`. A failure can ask for a longer pause, with its `retryAfterMs`.
  */
 const PAUSE_FIRST_MS = 20;
 const PAUSE_MAX_MS = 320;
@@ -48,8 +49,9 @@ const PAUSE_MAX_MS = 320;
 type Call<T> = (reply: Reply<T>, mayHaveRun: boolean) => void;
 
 /**
- * Runs `call`, and retries it after temporary failures, with backoff, until the request's deadline. Rejects with a
- * {@link NodeFailure}.
+ * Runs `call`, and retries it after temporary failures, with backoff. It gives up when the request's deadline is near,
+ * or when `context.obstacle` gives a reason, such as a client that has disconnected. It then rejects with a
+ * {@link NodeFailure}, as it does at once after other failures. A deleted table gives a `ResourceNotFoundException`.
  */
 export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obstacle">, call: Call<T>): Promise<T> {
   const { clock, deadlineAtMs } = context;

@@ -8,7 +8,7 @@ import type { Context } from "../operation.js";
 
 /**
  * The bytes that identify an item's record in the cluster, made from its table's bucket, its key and its sort key.
- * `item` must have been checked against the table's key schema.
+ * `item` must have the table's key attributes, with valid values. This function does not verify that.
  */
 export function itemId({ primitives }: Pick<Context, "primitives">, table: Table, item: Item): Uint8Array {
   const { key, sort } = namesOfKey(table.key, item);

@@ -1,12 +1,15 @@
-/** Recognises the attempts of one call of an SDK at any node, so that each write takes effect once (I465). */
+/**
+ * Recognizes the attempts of one call of an SDK at any node, by the invocation ID that the SDK sends with each, so that
+ * each write takes effect once (I465). The retries of an SDK that sends no such ID count as new calls.
+ */
 import { randomUUID } from "node:crypto";
 import { limits, type OperationName } from "@kvorum/core";
 import { DynamoError } from "../../model/errors.js";
 import type { Calling } from "./holding.js";
 
 /**
- * A hash that identifies an SDK's call, and is the same for all its attempts. A call without an invocation ID gets a
- * random one, so that at least the API's own retries are recognized.
+ * A hash that identifies an SDK's call, and is the same for all its attempts. If the request has no invocation ID, a
+ * random one is used. An SDK's retry of it then gets another hash, and only the API's own retries are recognized.
  */
 function invocationOf(context: Calling): bigint {
   if (context.invocation !== undefined) return context.invocation;
@@ -17,8 +20,8 @@ function invocationOf(context: Calling): bigint {
 
 /**
  * The idempotency key of one write of the request. It is derived from the SDK's invocation ID and the request's body,
- * so an SDK's retry gets the same one at any node. `step` tells apart the writes of one request, which may be of the
- * same item. Call this once for each write, and reuse the result in the API's own retries.
+ * so an SDK's retry gets the same one at any node, unless the SDK sends no such ID. `step` tells apart the writes of
+ * one request that are of the same item. Call this once for each write, and reuse the result in the API's own retries.
  */
 export function operationName(context: Calling, step: number): OperationName {
   const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;

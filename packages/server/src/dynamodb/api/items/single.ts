@@ -15,8 +15,8 @@ import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations
 
 /**
  * Reads an item, and returns its stored JSON, or undefined if there is none. In a strongly consistent table the read is
- * linearizable. In an eventually consistent one, concurrent versions are merged. `key` must have been checked against
- * the table's key schema.
+ * linearizable. In an eventually consistent one, concurrent versions are merged, and a single replica is enough if no
+ * quorum responds. `key` must have the table's key attributes, with valid values.
  */
 export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
   const { node } = context;
@@ -45,9 +45,9 @@ async function fetchMerged(context: Calling, table: Table, id: Uint8Array): Prom
 }
 
 /**
- * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. `step` goes into the
- * write's idempotency key. It must differ between two writes of the same item in one request, or the second would count
- * as a retry of the first.
+ * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. If that is no longer
+ * stored, a retry that asks for `ReturnValues` gets an error. `step` goes into the write's idempotency key. It must
+ * differ between two writes of the same item in one request, or the second would count as a retry of the first.
  */
 export async function writeItem(context: Calling, write: PlannedWrite, step = 0): Promise<Written> {
   const { node, clock } = context;
@@ -56,10 +56,10 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
   const earlierMs = earlierAttemptsMs(context);
-  // An increment's first attempt goes to the item's first owner. If the same request is sent twice, both copies then
-  // arrive at one owner, which can recognize the duplicate. Separate calls that have the same invocation ID, because a
-  // test has fixed the SDK's UUID generator, meet there too. At different owners they would be counted as one increment
-  // (I611).
+  // In an eventually consistent table, an increment's first attempt goes to the item's first live owner if possible. If
+  // the same request is sent twice, both copies then arrive at one owner, which can recognize the duplicate. Separate
+  // calls that have the same invocation ID, because a test has fixed the SDK's UUID generator, meet there too, and are
+  // told apart. At different owners they would be counted as one increment (I611).
   const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
     ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }

@@ -75,7 +75,7 @@ const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
 /**
  * A cancelled transaction can return, in its `CancellationReasons`, the items whose conditions have failed. This is the
  * limit for the JSON of all those items. It is needed because the transaction's record stores them together, as one
- * value.
+ * value. A step whose item would exceed the limit gets a reason that says so, instead of the item.
  */
 const SHOWN_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
@@ -160,8 +160,10 @@ export async function writeTogether(
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = await keptIn(answer);
   // This request says that it is a first attempt, but another request with its invocation ID has run the transaction.
-  // That happens if a test has fixed the SDK's invocation IDs. This request is then a separate call, and must not be
-  // taken for a retry of the other (I611).
+  // If that was a first attempt too, they are separate calls of a test that has fixed the SDK's invocation IDs, and
+  // this one runs again under a random ID (I611). If it was a retry, this request may be its delayed first attempt, or
+  // a new call. It then fails if the transaction has committed and there is no `ClientRequestToken`, because a success
+  // would hide that a new call has written nothing.
   if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
     if (kept.first !== undefined)
       return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
@@ -203,16 +205,16 @@ const keptIn = async (answer: Uint8Array): Promise<Kept> =>
 
 /**
  * The parts of a transaction's write that are hashed, to detect a `ClientRequestToken` that is reused for a different
- * transaction. The table's definition and the order of a map's fields are not among them, because both may change
- * between the requests.
+ * transaction. Of the table only the name counts, because its definition may change between the requests. The caller
+ * prints these parts with sorted fields, so that the order of a map's fields does not count either.
  */
 function meaningOf({ table, given, rules: { action, condition, update, isMetered } }: PlannedWrite): unknown {
   return [table.name, action, decodeItem(given), condition ?? null, update ?? null, isMetered === true];
 }
 
 /**
- * Reads the items atomically, and returns the stored JSON of each, or undefined for a missing one. The keys must have
- * been checked against their tables' schemas.
+ * Reads the items atomically, and returns the stored JSON of each, or undefined for a missing one. Each key must have
+ * its table's key attributes, with valid values.
  */
 export async function fetchTogether(
   context: Context,
@@ -256,8 +258,8 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
 }
 
 /**
- * The size of the values in a write's condition and update, which counts toward the transaction's limit in addition to
- * its item or key.
+ * The size in bytes of the values in a write's condition and update, and of the names of the attributes that the update
+ * writes. It counts toward the transaction's size limit, in addition to the write's item or key.
  */
 function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {
   const operands = condition === undefined ? [] : operandsOf(condition);

@@ -1,4 +1,7 @@
-/** BatchGetItem and BatchWriteItem. A batch is checked whole, and then each item is read or written by itself. */
+/**
+ * BatchGetItem and BatchWriteItem. All items of a batch are validated first, and one that is invalid rejects the whole
+ * request. Then each is read or written by itself, so some may succeed while others are reported as unprocessed.
+ */
 import { DynamoError, invalid } from "../../model/errors.js";
 import type { Projection } from "../../model/expressions/tree.js";
 import { checkCombination, readExpressions } from "../../model/expressions/read.js";
@@ -53,8 +56,8 @@ export const batchGetItem: Operation = async (json, context) => {
     const keys = request.Keys.map((key) => readItem(key, allowance));
     return { name, request, keys, projection: readExpressions(request, "projection").projection };
   });
-  // The tables' parameters are also checked together, because one table may not use `ProjectionExpression` while
-  // another uses the legacy `AttributesToGet`.
+  // The tables' parameters are also validated as if they were one table's, so that a batch is rejected if one table
+  // uses `ProjectionExpression` and another the legacy `AttributesToGet`.
   checkCombination(Object.assign({}, ...Object.values(RequestItems)) as Read<typeof KEYS>, "projection");
   const reads = asked.flatMap((ofTable) => {
     const table = context.table(ofTable.name, "read");
@@ -177,8 +180,9 @@ function mayHaveRun(context: Context, error: unknown): boolean {
 }
 
 /**
- * Whether a write has failed because its table was deleted while the batch ran. Its items are then reported as
- * unprocessed, because failing the batch with this error would imply that the writes to other tables had not happened.
+ * Whether a read or write has failed because its table was deleted while the batch ran. Its item is then reported as
+ * unprocessed, unless nothing in the batch has succeeded. Failing the batch with this error would imply that the writes
+ * to other tables had not happened.
  */
 function isTableGone(error: unknown): boolean {
   return error instanceof DynamoError && error.type === "ResourceNotFoundException";

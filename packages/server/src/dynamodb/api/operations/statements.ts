@@ -151,14 +151,16 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
 }
 
 /**
- * Handles an error from one PartiQL statement of a batch. If it concerns only that statement, as a failed condition
- * does, it is returned for the statement's own entry in the response. Otherwise it is thrown. A failure of the cluster
- * thus fails the whole batch. The SDK then retries it, and deduplication keeps any write from running twice.
+ * Sorts an error from one PartiQL statement of a batch. If it concerns only that statement, as a failed condition does,
+ * it is returned for the statement's own entry in the response. Otherwise it is thrown. A failure of the cluster thus
+ * fails the whole batch, with an error after which the SDK retries. If the SDK sends an invocation ID, the writes that
+ * have already run are recognized in that retry, and do not run twice.
  */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
-  // A conflict with a running transaction is reported for this statement alone. No SDK retries a batch that fails with
-  // one, and the application would conclude that no statement had run.
+  // A conflict with a running transaction is reported for this statement alone, if the statement surely had no effect.
+  // No SDK retries a batch that fails with such a conflict, and the application would conclude that no statement had
+  // run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
   if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
@@ -237,7 +239,8 @@ function checkInTransaction(context: Context, statement: Statement): void {
     if (statement.returning !== undefined) throw invalid("RETURNING clause is not supported in ExecuteTransaction.");
     return;
   }
-  // A missing table is ignored here, and reported later, after the errors in all statements.
+  // A missing table is ignored here. It is reported later, so that a syntax error or a forbidden clause in any
+  // statement is reported first.
   const table = context.catalog.find(context.allowed(statement.table, "read"));
   if (table === undefined) return;
   if (isSelect(statement)) keyOfSelect(table, statement, context.operation);

@@ -106,7 +106,8 @@ export const describeStream: Operation = async (json, context) => {
     CreationRequestDateTime: stream.createdAtMs / 1000,
     TableName: table.name,
     KeySchema: describeKey(table.key),
-    // The shard never splits, so it has no children.
+    // `ShardFilter` can only ask for the children of a shard. The stream's one shard never splits, so the list is then
+    // empty.
     Shards:
       stream.shardId > after && ShardFilter === undefined ? [{ ShardId: stream.shardId, SequenceNumberRange }] : [],
   };
@@ -170,10 +171,10 @@ async function placeOf(context: Context, stream: Found, number: string, isAfter:
   const foreign = invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
   if (position === undefined) throw foreign;
   if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
-  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. A sequence number
-  // from before then lies beyond the empty shard's end, and only the time that it encodes tells it from one that was
-  // never valid. A reader that brings it must get `TrimmedDataAccessException`, because it may have missed later
-  // records.
+  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. While it is
+  // empty, a sequence number from before then lies beyond its end. Page numbers start from the clock, so it is told
+  // from one that was never valid by being lower than any that a shard begun within the last day could have. A reader
+  // that brings it must get `TrimmedDataAccessException`, because it may have missed later records.
   const isOld = position.page < firstPageAt(horizonMs(context));
   if (position.page > end.page) throw isOld && end === stream.start ? trimmed() : foreign;
   const { records, next } = await read(context, stream, position, 1);
@@ -210,8 +211,8 @@ async function endOf(context: Context, stream: Found): Promise<StreamPosition> {
 }
 
 /**
- * The position of the last record, or the start of a shard without records. It becomes the `EndingSequenceNumber`, with
- * which readers compare their checkpoint.
+ * The position of the last record, or the start of a shard without records. It becomes the `EndingSequenceNumber` of a
+ * closed shard, from which a reader can tell whether it has read all records.
  */
 async function lastOf(context: Context, stream: Found): Promise<StreamPosition> {
   const end = await endOf(context, stream);

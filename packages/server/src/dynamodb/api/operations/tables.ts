@@ -86,8 +86,8 @@ export const deleteTable: Operation = async (json, context) => {
 
 export const describeTable: Operation = async (json, context) => {
   const known = context.catalog.find(visible(context, readRequest(OF_TABLE, json).TableName));
-  // An eventually consistent table is described without asking a majority. Libraries describe a table before they use
-  // it, and such a table must work on every side of a network partition (I470).
+  // An eventually consistent table that this node knows is described without asking a majority. Libraries describe a
+  // table before they use it, and such a table must work on every side of a network partition (I470).
   if (known?.isAvailable !== true) await confirm(context);
   const table = described(json, context);
   return { Table: description(table, context, { status: "ACTIVE", size: await context.sizes.of(table) }) };
@@ -164,7 +164,8 @@ interface Changed {
 
 /**
  * Creates, changes or deletes the table `name`: `edit` gets its current definition and tags, and returns the new ones.
- * An SDK's retries of the request are recognized by their invocation ID, so that the change takes effect only once.
+ * If the SDK sends an invocation ID, its retries of the request are recognized by that, so that the change takes effect
+ * only once.
  */
 export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
   const { registry, deadlineAtMs, obstacle, requester } = context;

@@ -67,8 +67,8 @@ export async function fillFromCandidates(
     }
     if (candidates.cursor === null) return true;
     // The page is not complete, so a longer list of candidates is requested. It starts from the same place as the last
-    // one, because a write may meanwhile have moved an item from beyond the shorter list into it. Only a list of the
-    // maximum length is continued by its cursor.
+    // one, because a write may meanwhile have moved an item from beyond the shorter list into it, and continuing after
+    // that list would miss the item. Only a list of the maximum length is continued by its cursor.
     if (limit === CANDIDATES.max) cursor = candidates.cursor;
     limit = Math.min(CANDIDATES.max, 4 * limit);
   }

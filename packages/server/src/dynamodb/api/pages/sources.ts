@@ -26,9 +26,10 @@ export function storedItems(context: Context, selection: Selection, room: Room):
   if (index === undefined)
     return range === undefined ? scanned(context, selection, room) : ranged(context, selection, range, room);
   if (isGlobal(index)) return indexed(context, selection, index, room);
-  // Every Scan of a local index reads the table itself. A strongly consistent Scan has to, and an eventually consistent
-  // one must return the items in the same order. The index may leave most items out, so each batch is larger than the
-  // one before.
+  // Every Scan of a local index reads the table itself. A strongly consistent Scan has to, because the owners can
+  // guarantee a complete list of an index's items only for one partition key, and an eventually consistent one must
+  // return the items in the same order. The index may leave most items out, so each batch asks for more items than the
+  // one before, up to `BATCH_ITEMS_MAX`.
   let batchCount = 0;
   if (range === undefined) return scanned(context, selection, () => room() * 4 ** batchCount++);
   return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);

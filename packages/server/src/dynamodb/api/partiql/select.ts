@@ -107,9 +107,9 @@ function keyIn({ table, index, range }: Selection): Item | undefined {
 }
 
 /**
- * Reads a page of one of a SELECT's key ranges. Unlike a Query, it returns no `lastKey` if the page ends at the last
- * key that the range can hold, which saves an empty page. Undefined if the range is a single key, and the items that
- * were read before it have already filled the response.
+ * Reads a page of one of a SELECT's key ranges. Unlike a Query, a read of the table itself (not of an index) returns no
+ * `lastKey` if the page ends at the last key that the range can hold, which saves an empty page. Undefined if the range
+ * is a single key, and the items that were read before it have already filled the response.
  */
 async function readRange(context: Context, reading: RequestReads, selection: Selection): Promise<PageRead | undefined> {
   const { table, index, range, isReverse } = selection;
@@ -126,7 +126,10 @@ async function readRange(context: Context, reading: RequestReads, selection: Sel
   });
 }
 
-/** Decodes a `NextToken`. A client can forge one, so its key gets the same checks as an `ExclusiveStartKey`. */
+/**
+ * Decodes a `NextToken`. A client can forge one, so its key is validated like an `ExclusiveStartKey`: it must fit the
+ * key schema, and lie within the range that is being read.
+ */
 function positionIn(token: string, of: string, { selection, ranges }: PlannedSelect): Position {
   let position: Position;
   try {

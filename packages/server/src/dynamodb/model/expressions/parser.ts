@@ -1,6 +1,8 @@
 /**
- * The grammar of conditions, updates and projections. The parser knows what may stand where; `meaning.ts` then checks
- * functions and operands. A syntax error anywhere comes before all other errors, as at Amazon.
+ * The grammar of conditions, updates and projections. The parser knows what may stand where; `meaning.ts` then rejects
+ * unknown functions, and operands of the wrong number or type. As at Amazon, a syntax error anywhere in an expression
+ * is reported before those errors. Only a limit that is exceeded, such as that for a list index, stops the parser
+ * earlier.
  */
 import { type DynamoError, invalid } from "../errors.js";
 import { EXPRESSION_OPERATORS_MAX } from "../limits.js";

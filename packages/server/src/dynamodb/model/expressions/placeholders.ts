@@ -1,6 +1,6 @@
 /**
- * The placeholders of a request, `#names` and `:values`. They are validated once and then looked up by its expressions,
- * and each must have been used by the end.
+ * The placeholders of a request, `#names` and `:values`. They are validated once and then looked up by its expressions.
+ * As at Amazon, a request is rejected if it defines one that none of its expressions uses.
  */
 import { echo, invalid, rewording } from "../errors.js";
 import { type JsonObject, own } from "../json.js";

@@ -1,6 +1,6 @@
 /**
- * The only entry point for expressions: parses a request's fields into trees. All their errors are reported before any
- * table is read.
+ * Parses the expressions in a request's fields, such as `ConditionExpression`, into trees. The errors that depend on
+ * neither the table nor the item are thrown here, before any table is read.
  */
 import { invalid, rewording } from "../errors.js";
 import { EXPRESSION_BYTES_MAX } from "../limits.js";
@@ -50,7 +50,10 @@ const KINDS = {
  */
 export type RequestKind = keyof typeof KINDS;
 
-/** Parses and checks the request's expressions, or its legacy parameters. Throws a ValidationException. */
+/**
+ * Parses the request's expressions, or its legacy parameters, into trees. Throws a ValidationException for what is
+ * wrong whatever the table holds, such as a syntax error, or a placeholder that is undefined or unused.
+ */
 export function readExpressions(request: ExpressionMembers, kind: RequestKind): Expressions {
   const hasExpressions = checkCombination(request, kind);
   const { KeyConditions, KeyConditionExpression } = request;

@@ -24,9 +24,9 @@ const wrongType = (): DynamoError => invalid("An operand in the update expressio
 export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
 
 /**
- * A value of the type that an update's action writes, so that it can be checked against the key types of indexes before
- * the item is read. It is the action's literal value, or a made-up one for a sum or a `list_append`. Undefined for a
- * REMOVE, and if the type depends on the stored item.
+ * A value of the type that an update's action writes, so that an update which would give an index's key attribute the
+ * wrong type can be rejected before the item is read. It is the action's literal value, or a made-up one for a sum or a
+ * `list_append`. Undefined for a REMOVE, and if the type depends on the stored item.
  */
 export function sampleOf(action: Action): AttributeValue | undefined {
   if (action.op !== "SET") return action.op === "REMOVE" ? undefined : action.value;
@@ -37,9 +37,9 @@ export function sampleOf(action: Action): AttributeValue | undefined {
 }
 
 /**
- * The size of the data that an update expression brings with it, for checks against size limits before the item is
- * read: each action's attribute name and literal values, by Amazon's rules. A value that is used several times counts
- * each time, and a REMOVE counts nothing.
+ * The size in bytes of the data that an update expression brings with it: each action's top-level attribute name and
+ * literal values, by Amazon's rules. By this, an update or a transaction that is too large is rejected before any item
+ * is read. A value that is used several times counts each time, and a REMOVE counts nothing.
  */
 export function broughtBytes(update: Update): number {
   const inTerm = (term: Term): number =>
@@ -53,8 +53,8 @@ export function broughtBytes(update: Update): number {
 
 /**
  * Applies an update expression's actions, and returns the new item, which shares its unchanged parts with `item`. For a
- * missing item, pass its key. Throws a ValidationException if the update does not fit the item. The caller checks the
- * size of the whole result.
+ * missing item, pass its key. Throws a ValidationException if the update does not fit the item. The result may exceed
+ * the size limit for an item, and the caller must then reject it.
  */
 export function applyUpdate(update: Update, item: Item): Item {
   let writtenBytes = 0;

@@ -1,6 +1,6 @@
 /**
- * The primary key of an item: checks it against its table's schema, and turns it into the key and sort key under which
- * the item is stored.
+ * The primary key of an item: rejects one that does not fit its table's schema, and turns a valid one into the key and
+ * sort key under which the item is stored.
  */
 import { invalid, itemMismatch, SchemaMismatch } from "../errors.js";
 import type { Path } from "../expressions/tree.js";
@@ -73,8 +73,8 @@ export function keyOf(schema: KeySchema, item: Item): Item {
 
 /**
  * The key and the sort key under which an item is stored in its table's bucket: the values of its key attributes, as
- * sortable texts. `sort` is empty if the table has no sort key. `item` must have passed a check against the table's
- * schema.
+ * sortable texts. `sort` is empty if the table has no sort key. `item` must have the schema's key attributes with valid
+ * values, as {@link checkKey} or {@link checkKeyIn} ensures.
  */
 export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly key: string; readonly sort: string } {
   const textOf = ([attribute]: readonly KeyAttribute[]): string =>

@@ -105,10 +105,10 @@ function repeated(rules: WriteRules, { bytes }: Merged): Made {
 
 /**
  * The versions to store for a write after which there is no item: one tombstone, or nothing. There is always a
- * tombstone if this replica has seen a value. If it has not, a delete still writes one, unless this is its first
- * attempt and a quorum has found no item. Without a quorum, the other side of a network partition may have the item.
- * And the tombstone of a retry lets an earlier attempt that arrives late be recognized, so that it does not delete a
- * later item.
+ * tombstone if this replica has a value. If it has none, only a client's delete writes one, and not even that if this
+ * is its first attempt and a quorum has found no item. Without a quorum, the other side of a network partition may have
+ * the item. And the tombstone of a retry lets an earlier attempt that arrives late be recognized, so that it does not
+ * delete a later item.
  */
 function deletion(
   { versions, isFromQuorum, attempt, operation }: FunctionInput<Merging>,
@@ -152,8 +152,9 @@ function reaches(update: Update, { steps }: OpenPath): boolean {
  * item's current versions, from which `value` was computed. `applied` lists the update's actions that `value` already
  * reflects: all of them, or none if the merged item is only being stored ahead of the update.
  *
- * A put resolves all of the item's conflicts. An update keeps the conflicts at paths that it does not assign, and keeps
- * a concurrent delete as a sibling.
+ * A put resolves all of the item's conflicts. An update resolves those at the paths that it assigns or removes, and
+ * that of a blended set which it changes (see below). It keeps the others. It also keeps a delete that conflicts with
+ * the item as a sibling, unless that is the newest version, so that the update has found no item.
  */
 function versionsOfWrite(
   hashing: Hashing,

@@ -1,6 +1,7 @@
 /**
- * The item that SDKs see if an eventually consistent table has concurrent versions of it: merged attribute by
- * attribute, with the newest value where they conflict.
+ * The item that SDKs see if an eventually consistent table has concurrent versions of it. They are merged attribute by
+ * attribute, with the newest value where they conflict, except for a set that one writer has emptied (`emptiedSet`). If
+ * the newest version is a delete, there is no item.
  */
 import { isDeepStrictEqual } from "node:util";
 import { besideConflicts, compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader } from "@kvorum/core";
@@ -22,7 +23,7 @@ export const ITEM_RULES: MergeRules = { "": "attributes" };
 export interface Merged {
   /** The merged item's stored JSON; undefined if there is no item. */
   readonly bytes: Uint8Array | undefined;
-  /** The names of the attributes in which versions conflict. */
+  /** The names of the top-level attributes in which versions conflict, including those in `overflowed`. */
   readonly open: readonly string[];
   /**
    * The conflicts in which one writer has emptied a set while others added to it. The merged item shows a *blended* set
@@ -31,7 +32,8 @@ export interface Merged {
   readonly blended?: readonly OpenPath[];
   /**
    * The attributes whose merged value is not valid in DynamoDB, as when concurrent increments add up to a number that
-   * is out of range. For these, the merged item has the newest version's values.
+   * is out of range. For these, the merged item has the newest version's value, or none if that version lacks the
+   * attribute.
    */
   readonly overflowed?: readonly string[];
 }
@@ -102,8 +104,8 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
 }
 
 /**
- * Brings a merged or resolved item into the canonical form in which it must be stored: a merged set may be unsorted, or
- * empty. Throws if the bytes are not a valid item.
+ * Brings a merged or resolved item into the canonical form in which it must be stored: sets are sorted, and an
+ * attribute that has become empty, such as a set without members, is removed. Throws if the bytes are not a valid item.
  */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
   return encodeItem(readItem(withoutEmptied(decodeItem(bytes)), UNLIMITED));

@@ -1,6 +1,6 @@
 /**
  * Tells an update's assignments from its relative edits, such as increments. An assignment resolves a conflict at its
- * path, whereas an edit is applied to every conflicting value (I928).
+ * path, whereas an edit is applied to every conflicting value whose type it fits (I928).
  */
 import type { PathStep } from "@kvorum/core";
 import { type Action, isSamePath, type Path, type Term, type Update } from "../expressions/tree.js";
@@ -11,7 +11,10 @@ import { type Action, isSamePath, type Path, type Term, type Update } from "../e
  * type tags, as in `["a", "M", "b", "N"]`.
  */
 export interface UpdateMeaning {
-  /** Whether the update replaces or removes the value at this path, or a map that contains it. */
+  /**
+   * Whether the update replaces or removes the value at this path, or a map that contains it. Replacing or removing an
+   * element of a list does not count: that is an edit of the list.
+   */
   readonly isAssigned: (steps: readonly PathStep[]) => boolean;
   /** Whether the update adds to the number, or edits the list, at exactly these steps. */
   readonly isIncremented: (steps: readonly PathStep[]) => boolean;
@@ -20,7 +23,8 @@ export interface UpdateMeaning {
 
 /**
  * Sorts an update's actions into assignments, which resolve a conflict at their path, and relative edits such as
- * increments, which are applied to each conflicting value. `has` tells whether the item had a path before the update.
+ * increments, which are applied to each conflicting value whose type they fit. `has` tells whether the item had a path
+ * before the update.
  */
 export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateMeaning {
   const assigned = new Set<string>();
