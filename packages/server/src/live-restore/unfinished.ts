@@ -1,6 +1,7 @@
 /**
  * A marker in the live cluster's system bucket that a restore has begun and not finished (I972). With it, a repeated
- * command continues although the target has keys by now, and uses the same backup although newer ones have been taken.
+ * command uses the same backup although newer ones have been taken, unless the user chooses another. If the target was
+ * empty when the restore began, that command also needs no `--replace` for the keys that the target has by now.
  */
 import { SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 /**
- * The HTTP API as functions for the commands. Names are validated before anything is sent, and an error response is
- * thrown as a {@link CliError}.
+ * The HTTP API as functions for the commands of the command line. An invalid name of a bucket or key is refused before
+ * anything is sent. An error response is thrown as a {@link CliError}, unless a method says otherwise.
  */
 import type { Key } from "@kvorum/client";
 import type { Readable } from "node:stream";

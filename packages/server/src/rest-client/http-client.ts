@@ -36,7 +36,7 @@ export interface HttpClientOptions {
    * with undefined if no other member responds.
    */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
-  /** Called for each `Kvorum-Warning` header of a response. */
+  /** Called for each `Kvorum-Warning` header of a response, except for that of a download. */
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
@@ -94,7 +94,8 @@ export class HttpClient {
    * Sends a request and reads the whole response. If the server closed the kept-alive connection at that moment, a read
    * is sent again; a write is not, because it may have arrived. If no connection can be made, the request goes to
    * another member, provided that `findOther` finds one.
-   * @throws ConnectionError
+   * @throws ConnectionError if no complete response arrives
+   * @throws CliError if a 200 or 404 seems to come from a server that is not a node ({@link isForeign})
    */
   async send(request: HttpRequest): Promise<HttpReply> {
     const { url } = this;
@@ -110,7 +111,7 @@ export class HttpClient {
 
   /**
    * Fails over from the node at `url` to another member, unless an earlier request has done that already. Returns false
-   * if no other member responds.
+   * if this client has no `findOther`, or no other member responds.
    */
   async moveFrom(url: string): Promise<boolean> {
     if (url === this.url) {
@@ -126,7 +127,8 @@ export class HttpClient {
   }
 
   /**
-   * Sends a request whose response may be too large for memory, and returns its body as a stream.
+   * Sends a request whose response may be too large for memory, and returns its body as a stream. Unlike {@link send},
+   * it neither repeats the request nor fails over, and always uses the client's own idle timeout.
    * @throws ConnectionError if no response begins
    */
   download(request: HttpRequest): Promise<Download> {
@@ -186,7 +188,8 @@ export class HttpClient {
         ...this.#credentials,
         ...headers,
         // A proxy may decode `%2E` and `%2F` (a dot or slash in a key) and normalize the path, and then a different key
-        // would be read or written. So the path is repeated in a header, and the node compares the two.
+        // would be read or written. So the path is repeated in a header, and the node rejects the request if they
+        // differ.
         ...(/%2[EF]/.test(path) ? { "kvorum-path": path.split("?")[0] as string } : {}),
         ...(bytes === undefined ? {} : { "content-length": String(bytes) }),
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
@@ -244,7 +247,8 @@ function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOption
 }
 
 /**
- * Checks the form of a token. The error does not show the text, because it may be a real token with a typing mistake.
+ * Returns `text` if it has the form of a token or a grant, and otherwise throws a usage error. The error does not show
+ * the text, because it may be a real token with a typing mistake.
  */
 function tokenOf(text: string): string {
   if (tokenIdOf(text) !== undefined || isGrant(text)) return text;

@@ -1,6 +1,6 @@
 /**
- * Parses a node's responses: their JSON, the result of a write, or a problem, which becomes an error whose advice names
- * commands instead of HTTP headers.
+ * Parses a node's responses: their JSON, the result of a write, or the problem document that describes an error. For
+ * some errors, the server's advice about HTTP headers and parameters is replaced by advice for the command line.
  */
 import { versionOfTag } from "@kvorum/core/checks";
 import { failedError, problemError, type Problem } from "../terminal/exit.js";

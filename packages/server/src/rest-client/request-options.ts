@@ -32,7 +32,10 @@ export interface WriteOptions extends QuorumOptions {
   readonly contentType?: string | undefined;
   readonly document?: boolean | undefined;
   readonly ifAbsent?: boolean | undefined;
-  /** Write only if the key has this version, given with or without the quotes of its ETag. */
+  /**
+   * In a strongly consistent bucket: write only if the key has this version, given with or without the quotes of its
+   * ETag.
+   */
   readonly ifVersion?: string | undefined;
   /** The time to live: a duration such as `30m`, a number of seconds, or `none`. */
   readonly ttl?: string | undefined;
@@ -54,7 +57,10 @@ export interface WriteOptions extends QuorumOptions {
    * record their differences as this writer's changes, on which a later three-way merge would rely.
    */
   readonly isUnrelated?: boolean;
-  /** Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). */
+  /**
+   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). A body that
+   * is opened only when it is sent, such as a file, is always sent this way.
+   */
   readonly offer?: boolean;
 }
 

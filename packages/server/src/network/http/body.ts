@@ -5,10 +5,11 @@ import { Refusal } from "./refusal.js";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Calls `done` once with the whole body. A large body first waits until the node has memory to process it, and the
- * request is refused as `overloaded` if there is none. If the body is larger than `bytesMax`, the response is
- * `too-large`: immediately if the headers announce the length, otherwise when the limit is exceeded. After a refusal,
- * or if the client disconnects, `done` is not called.
+ * Calls `done` once with the whole body. The request is refused as `overloaded` if the arriving bytes do not fit into
+ * the connections' memory. A large body that has arrived also waits for the memory to process it, and is refused in the
+ * same way if there is none. A body above `bytesMax` is refused as `too-large`: by a {@link Refusal} that this function
+ * throws if the headers announce the length, and otherwise when the limit is exceeded. After a refusal, or if the
+ * client disconnects, `done` is not called.
  */
 export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;

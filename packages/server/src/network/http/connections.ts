@@ -21,15 +21,15 @@ export const WAITING_REQUEST_BYTES = 4 * 1024;
 
 /**
  * The fraction of the memory limit for HTTP connections that request bodies may not use, so that it stays free for new
- * connections. A connection is not closed while the node works on its request, so the bodies of running requests could
- * otherwise fill that memory, and the connection of a health check would be rejected.
+ * connections. A connection whose request is running is not normally closed to make room. So the bodies of running
+ * requests could otherwise fill that memory, and the connection of a health check would be rejected.
  */
 const SPARE_SHARE = 1 / 32;
 
 /**
  * The fraction of the limits on connections and on their memory that long-lived ("lasting") connections may use, such
- * as watchers and WebSockets. They are not closed to make room for others, so they must leave some for ordinary
- * requests (I1041).
+ * as watchers and WebSockets. They never count as idle, and so are not normally closed to make room for others. They
+ * must therefore leave some room for ordinary requests (I1041).
  */
 const LASTING_SHARE = 3 / 4;
 
@@ -71,7 +71,8 @@ export class Connections {
   #reasonsToLeave = 0;
   /**
    * When the last request of a client began, on the monotonic clock. A node that is about to stop waits until this is a
-   * while ago. Health checks and requests for metrics do not count.
+   * while ago (see {@link leave}). Requests that the metrics do not count, such as health checks, scrapes and watches,
+   * do not set it.
    */
   askedAtMs = 0;
 
@@ -103,7 +104,7 @@ export class Connections {
     return this.#open.size;
   }
 
-  /** The number of connections that were closed to free memory for others. */
+  /** The number of connections that were closed to make room for others, at the limit on memory or on connections. */
   get cut(): number {
     return this.#budget.cut;
   }
@@ -128,9 +129,9 @@ export class Connections {
   }
 
   /**
-   * Registers a connection as long-lived, like a WebSocket, which is not closed to make room for others. That lasts
-   * until it closes or {@link endLasting} is called. Returns false if it is closed, or if long-lived connections have
-   * used up their share of the limits.
+   * Counts a connection, such as a WebSocket, toward the share of the limits that long-lived connections may use
+   * (`LASTING_SHARE`), until it closes or {@link endLasting} is called. Returns false, and does not count it, if it is
+   * closed or that share is used up.
    */
   beginLasting(connection: Connection): boolean {
     this.endLasting(connection);
@@ -152,8 +153,9 @@ export class Connections {
 
   /**
    * Prepares a shutdown: from now on each response closes its connection, so that clients move to other nodes. Resolves
-   * when no request has arrived for `quietMs`, or at the latest after {@link LEAVING_MAX} times as long. Aborting
-   * `takenBack` returns to normal service, even after the promise has resolved.
+   * when no request has begun for `quietMs`, or at the latest after {@link LEAVING_MAX} times as long. Requests that
+   * the metrics do not count, such as health checks, do not prolong that wait. Aborting `takenBack` returns to normal
+   * service, even after the promise has resolved.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     this.#reasonsToLeave++;
@@ -171,8 +173,9 @@ export class Connections {
   }
 
   /**
-   * Rejects new requests from now on. Resolves when all running requests have their responses and the kernel has
-   * accepted those bytes, or after `graceMs`.
+   * Sets {@link isStopping}, so that the APIs reject new requests from now on. Resolves when all running requests have
+   * their responses and the kernel has accepted those bytes, or after `graceMs`. It does not wait for the unsent bytes
+   * of WebSockets.
    */
   drain(graceMs: number): Promise<void> {
     this.#isStopping = true;
@@ -204,9 +207,10 @@ export class Connections {
   }
 
   /**
-   * Accepts a connection. If the limit on connections or on their memory is reached, an idle connection or that of a
-   * slow client is closed to make room, and the new one only if there is no such connection. So health checks and
-   * ordinary clients are served even if thousands of connections send nothing.
+   * Accepts a connection. If the limit on connections or on their memory is reached, another connection is closed to
+   * make room: that of a slow client, an idle one, or one from another address that holds more than its share of the
+   * memory. The new one is closed only if that does not make enough room. So health checks and ordinary clients are
+   * served even if thousands of connections send nothing.
    */
   #accept(socket: Socket): void {
     const nowMs = this.#clock.monotonicMs();
@@ -279,8 +283,8 @@ export class Connection {
   }
 
   /**
-   * Counts received bytes of a body as used memory, until {@link answered} is called. Returns false if the limit is
-   * reached.
+   * Counts received bytes of a body as used memory, until the response has been sent (see {@link answered}). Returns
+   * false, and counts nothing, if they do not fit even after slow and idle connections have been closed.
    */
   received(bytes: number): boolean {
     this.account.moved(bytes);

@@ -147,7 +147,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     return this.#open;
   }
 
-  /** How long the client is willing to wait for the response. */
+  /**
+   * The request's timeout. A request that has used up too much of it in the request queue is refused. This is the
+   * node's default, which an API overrides if its clients can choose another.
+   */
   get timeoutMs(): number {
     return this.api.limits.requestTimeoutMs;
   }
@@ -157,9 +160,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, the handler of a request that may write, unless the node refuses the request as too old. It may have
-   * waited while this process was paused, and its client may have given up meanwhile. The write could then take effect
-   * long after the client's call has ended (I1142).
+   * Runs `step`, the handler of a request that may write. If the request may have waited while this process was paused,
+   * the node first catches up on what it has missed. It then refuses the request as `overloaded` if the client has
+   * disconnected, or a bucket was deleted meanwhile. Otherwise the write could take effect long after the client's call
+   * has ended (I1142).
    */
   unlessLate({ attempts }: Pick<NodeApi, "attempts">, step: () => void): void {
     let isWaiting = false;
@@ -172,8 +176,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, the rest of the handler of a request whose body arrived later than its headers. An API can override
-   * this to repeat checks that may be out of date by then.
+   * Runs `step`, the rest of the handler of a request whose body arrived later than its headers. The REST API overrides
+   * this to call {@link unlessLate} again, because the process may have been paused while the body was arriving.
    */
   afterBody(step: () => void): void {
     step();
@@ -181,7 +185,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * Runs the handler now, or after a wait in the queue that limits how many requests begin in one turn of the event
-   * loop. Health checks and other requests that the metrics do not count never wait.
+   * loop. A request that has waited too long there is refused as `overloaded` instead. Health checks and other requests
+   * that the metrics do not count skip that queue.
    */
   enter(handler: () => void): void {
     if (this.operation === undefined || requestQueue.pass()) return this.run(handler);
@@ -236,8 +241,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * Applies the rules for browsers and proxies. It throws `forbidden` for a web page or a host name that is not allowed
-   * (I120), and for a request through a proxy if the node accepts none. It responds to CORS preflights. Returns true if
-   * the request still needs a response. `route` is the path of the route that it matched.
+   * (I120). It also does so for a request through a proxy if the node accepts none, except on the routes in
+   * {@link OPEN_TO_PROXIES}. It responds to the CORS preflights of allowed pages. Returns true if the request still
+   * needs a response. `route` is the path of the route that it matched.
    */
   admitsPage(route: string, cors: CorsRules): boolean {
     const { origins } = this.api;
@@ -269,8 +275,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Call this before passing the request to the node. From then on it may have taken effect, so later errors report the
-   * effect `unknown`.
+   * Call this before passing the request to the node. From then on it may have taken effect. So an internal error, or a
+   * lack of memory for the response, is then reported with the effect `unknown` instead of `none`.
    */
   asking(): void {
     if (this.#isGrouped && !this.#asked) this.api.groups.running++;
@@ -294,7 +300,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   /**
    * Runs `step`, which processes a body of `bytes` bytes, once there is memory for that, or else responds with
    * `overloaded`. While it is parsed and sent to the owners, a body takes several times its size, so only a few large
-   * ones are processed at once (I490). A body no larger than the limit for one value never waits.
+   * ones are processed at once (I490). A body no larger than the limit for one value never waits. Unless it is small,
+   * it can still be refused because the whole process is near its memory limit.
    */
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
@@ -335,7 +342,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * Sends the response, and adds the content length to `headers`. `body` is undefined only for a status that never has
-   * one. `result` is the outcome's name in the metrics and the log.
+   * one. `result` is the outcome's name in the metrics and the log. If a large body does not fit into the connections'
+   * memory, the client gets the error `overloaded` instead. Does nothing if the request has its response already.
    */
   send(status: number, headers: OutgoingHttpHeaders, body: Uint8Array | undefined, result = "ok"): void {
     if (!this.#open) return;

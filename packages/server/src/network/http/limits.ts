@@ -22,8 +22,8 @@ export function httpLimits(memory = ampleMemory): HttpLimits {
     ...memory,
     httpShareBytesMax: memory.httpBytesMax / 2,
     httpOverdraftBytesMax: part < 1 ? ampleMemory.httpBytesMax : 0,
-    // The connections of watchers and event streams are not closed to make room for others. So their limits shrink with
-    // the memory, to leave some for ordinary requests.
+    // The connections of watchers and event streams never count as idle, and so are not normally closed to make room
+    // for others. Their limits therefore shrink with the memory, to leave some for ordinary requests.
     httpWatchersMax: Math.ceil(limits.httpWatchersMax * part),
     httpEventStreamsMax: Math.ceil(limits.httpEventStreamsMax * part),
   };

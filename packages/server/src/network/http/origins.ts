@@ -1,7 +1,8 @@
 /**
- * Rejects requests from other sites' web pages. A user's browser may be able to reach this node, and would send it the
- * requests of any page that the user has open. So `Host`, `Origin` and `Sec-Fetch-Site` are checked for every request
- * (I120).
+ * Rejects requests from web pages that are neither the node's own nor allowed by `--cors-origin` (I120). A user's
+ * browser may be able to reach this node, and would send it the requests of any page that the user has open. The
+ * headers `Origin` and `Sec-Fetch-Site` show which page has sent a request. An unknown name in `Host` is rejected too,
+ * because a hostile site may have pointed its own domain name at this node.
  */
 import { quoted } from "@kvorum/core/checks";
 import { isIP } from "node:net";
@@ -20,7 +21,8 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
   /**
    * Whether requests through a reverse proxy are accepted, which is the case if the node requires tokens or runs with
-   * `--insecure`. Otherwise a proxy would expose an unprotected node to other machines.
+   * `--insecure`. Otherwise a proxy would expose an unprotected node to other machines, and may then reach only the
+   * health checks and the endpoint for links.
    */
   readonly allowsProxies?: () => boolean;
 }
@@ -94,8 +96,8 @@ export class Origins {
       // preflight allows it.
       const page = URL.parse(origin);
       if (page !== null && (site !== undefined || headers["kvorum-path"] !== undefined)) {
-        // To prevent DNS rebinding, the page's host name is checked as `Host` would be. An HTTPS page needs no check,
-        // because the attack does not work over HTTPS.
+        // To prevent DNS rebinding (see `#isKnown`), the page's host name must be one by which clients may address this
+        // node. An HTTPS page may have any name, because the attack does not work over HTTPS.
         return page.protocol === "https:" || this.#isKnown(page.host) ? undefined : unknownHost(page.host);
       }
     }
@@ -121,7 +123,8 @@ export class Origins {
 
   /**
    * Before some requests a browser asks whether the page may send them (a "preflight" with OPTIONS). Returns the
-   * headers of the response; undefined for all other requests.
+   * headers of the response that permits them. Returns undefined if the request is no preflight, or the page's origin
+   * is not among the allowed ones.
    */
   preflightHeadersFor(
     method: string | undefined,

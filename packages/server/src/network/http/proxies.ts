@@ -1,7 +1,7 @@
 /**
  * Recognizes requests that come through a proxy. A node that listens on loopback needs no tokens, because only its own
- * machine can reach it. A proxy would expose it to other machines, so such a node rejects what a proxy forwards
- * (I1771).
+ * machine can reach it. A proxy would expose it to other machines. So a node that requires no tokens, and runs without
+ * `--insecure`, rejects what a proxy forwards, except to the routes in {@link OPEN_TO_PROXIES} (I1771).
  */
 import type { IncomingMessage } from "node:http";
 
@@ -14,8 +14,9 @@ const HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarde
 export const OPEN_TO_PROXIES = /^\/(health\/|v1\/link$)/;
 
 /**
- * If the request shows signs of having come through a proxy, returns the message with which a node that requires no
- * tokens refuses it. Such a node relies on being reachable only from its own machine, which a proxy would undo.
+ * If the request shows signs of having come through a proxy, returns the message with which to refuse it. This is
+ * called only on a node that requires no tokens and runs without `--insecure`. Such a node relies on being reachable
+ * only from its own machine, which a proxy would undo.
  */
 export function refusalOfForwarded({ headers, httpVersion }: IncomingMessage): string | undefined {
   // By default nginx adds none of the usual proxy headers. It can be recognized because it uses HTTP/1.0 and also sends

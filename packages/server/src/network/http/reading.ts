@@ -108,8 +108,9 @@ export class RequestReads implements Applicant {
   }
 
   /**
-   * Runs `call` as the request's only read, and counts its whole result as kept. Returns undefined, without calling it,
-   * if there is no memory for the read.
+   * Runs `call` as the request's only read, and reports its whole result to {@link got} as kept. The result is returned
+   * even if it then exceeds the memory. Returns undefined, without calling `call`, if the read may not begin, as when
+   * no memory could be reserved for it.
    */
   async once<T>(call: () => Promise<T>, bytesOf: (result: T) => number): Promise<T | undefined> {
     if ((await this.turn()) !== "go") return undefined;

@@ -3,8 +3,9 @@
  * in one packet, but over HTTP each has a connection of its own and arrives alone. In a group, requests share their
  * messages to other members, and their code stays in the CPU's caches.
  *
- * Usually a group is what arrives in one turn of the event loop. A busy node waits until a group has half of the number
- * of requests that are usually in flight, so that it collects one half while the other half runs.
+ * Usually a group is what arrives in one turn of the event loop. A busy node with many requests in flight waits for a
+ * group of half their number, so that it collects one half while the other half runs. That wait ends at the latest
+ * after `WAIT_MS_MAX`, or when the group has `SIZE_MAX` requests.
  */
 import { watchUtilization } from "../../base/utilization.js";
 

@@ -1,6 +1,6 @@
 /**
  * A memory budget that large requests share. Each reserves a part of it, and those that do not fit wait in the order of
- * their arrival (I489, I490).
+ * their arrival, for a limited time (I489, I490). A request that needs at most `SMALL_BYTES` does not wait.
  */
 import type { Clock } from "@kvorum/core";
 
@@ -10,9 +10,9 @@ import type { Clock } from "@kvorum/core";
  */
 const SMALL_BYTES = 256 * 1024;
 /**
- * How long a request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it
+ * How long a large request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it
  * shrinks to what is in use. A request that takes this long is probably waiting for a member that is down, and must not
- * keep other requests out.
+ * keep other requests out. While requests are waiting for this node's CPU (`Room.isWorking`), the lapse is postponed.
  */
 const RESERVED_MS = 2_000;
 
@@ -69,8 +69,8 @@ export interface Applicant {
 export class Reservation {
   #bytes = 0;
   /**
-   * The part of the reserved memory that really holds data. If the request takes longer than `RESERVED_MS`, the
-   * reservation shrinks to this.
+   * The part of the reserved memory that really holds data. The reservation shrinks to this when it lapses, which a
+   * large one normally does after `RESERVED_MS`.
    */
   #keptBytes = 0;
   #hasLapsed = false;

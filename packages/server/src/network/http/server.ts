@@ -111,7 +111,8 @@ export class HttpServer {
     server.requestTimeout = limits.httpReceiveTimeoutMs;
     server.keepAliveTimeout = limits.httpIdleTimeoutMs;
     // Some clients ask before they send a body (`Expect: 100-continue`). Node.js would agree immediately. With these
-    // listeners the request is checked first, and body.ts agrees only when the body is needed.
+    // listeners the API can first reject the request, for example for a missing permission or a body that is too large,
+    // and body.ts agrees only when the body is needed.
     for (const event of ["request", "checkContinue", "checkExpectation"])
       server.on(event, (request: IncomingMessage, response: ServerResponse) => api.serve(request, response));
     server.on("upgrade", (request, socket, head) => {
@@ -140,8 +141,8 @@ export class HttpServer {
 
   /**
    * Announces that the node will stop soon: its readiness check fails, but it still serves requests. Resolves when no
-   * client has sent a request for `quietMs`, or at the latest after ten times as long. Aborting `takenBack` undoes the
-   * announcement.
+   * request has begun for `quietMs`, or at the latest after ten times as long. Health checks, and other requests that
+   * the metrics do not count, do not prolong that wait. Aborting `takenBack` undoes the announcement.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     return this.context.connections.leave(quietMs, takenBack);

@@ -1,6 +1,6 @@
 /**
- * Lets an API change a connection to WebSocket. Until then the request is like any other, with its checks and its
- * errors.
+ * Lets an API change a connection to WebSocket. Until then the API handles the request like any other, and so can
+ * reject it with an ordinary error response, for example because of its origin or its token.
  */
 import { ServerResponse, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -35,7 +35,7 @@ export function isUpgrade(request: IncomingMessage): boolean {
 /**
  * Creates a response object for an upgrade request, for which Node.js makes none, so that the request can be rejected
  * like any other. Ending that response closes the connection. `head` holds the bytes that were read after the request's
- * headers.
+ * headers. If an earlier response is still using the socket, this closes the connection and returns undefined.
  */
 export function responseToUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse | undefined {
   socket.on("error", () => socket.destroy());
@@ -52,7 +52,10 @@ export function responseToUpgrade(request: IncomingMessage, socket: Socket, head
   return response.once("finish", () => socket.destroySoon());
 }
 
-/** Why this request cannot open the WebSocket at `path`; undefined if it can. */
+/**
+ * Why this request cannot open the WebSocket at `path`: it has a query, or is not an upgrade. Undefined if neither is
+ * so. The other headers of the handshake are validated later, by the {@link Acceptor}.
+ */
 export function upgradeProblem(request: IncomingMessage, path: string): string | undefined {
   if (request.url?.includes("?") === true) return `${path} takes no parameters`;
   if (isUpgrade(request)) return undefined;

@@ -1,4 +1,7 @@
-/** Sends links and requests to S3 through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
+/**
+ * Lets the connections of links, and the requests of backups to S3, pass through the forward proxy that HTTPS_PROXY or
+ * HTTP_PROXY names, and decides which targets bypass that proxy.
+ */
 import type { Agent } from "node:http";
 import { BlockList, isIP } from "node:net";
 import { fail, ok, type Outcome } from "@kvorum/core";
@@ -48,8 +51,9 @@ export class Tunnel {
 }
 
 /**
- * The proxy for `target`, from HTTPS_PROXY, HTTP_PROXY and NO_PROXY as curl interprets them; undefined for a direct
- * connection. An error never quotes the variable's value, which may contain a password.
+ * The proxy for `target`: HTTPS_PROXY for an `https:` URL, and otherwise HTTP_PROXY. A variable's name in lower case
+ * takes precedence. Undefined means a direct connection: no proxy is set, NO_PROXY exempts the target, or the target is
+ * on loopback and the proxy is not. An error never quotes the variable's value, which may contain a password.
  */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Outcome<URL | undefined> {
   const valueOf = (name: string): string => (env[name.toLowerCase()] || env[name] || "").trim();

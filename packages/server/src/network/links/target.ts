@@ -1,6 +1,6 @@
 /**
- * Checks the addresses and CA certificates with which a link connects to another site, and requires TLS unless that
- * site is on loopback (I652).
+ * Rejects malformed addresses and CA certificates for a link to another site. It also requires TLS, unless that site is
+ * on loopback, or the link or the node has `--insecure` (I652).
  */
 import { X509Certificate } from "node:crypto";
 import { fail, ok, quote, type LinkTarget, type Outcome } from "@kvorum/core";

@@ -13,7 +13,10 @@ export interface FrameHeader {
   readonly clusterId: bigint;
 }
 
-/** Reads the header of the frame with which `bytes` begin. Returns undefined if they begin with something else. */
+/**
+ * Reads the header of the frame with which `bytes` begin. Returns undefined if they begin with something else, or are
+ * shorter than a header.
+ */
 export function headerOf(bytes: Buffer): FrameHeader | undefined {
   if (bytes.length < FRAME_HEADER_BYTES || bytes.readUInt16BE() !== FRAME_MAGIC) return undefined;
   return {

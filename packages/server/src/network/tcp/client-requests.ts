@@ -71,8 +71,9 @@ export class ClientRequests implements Waiter {
   }
 
   /**
-   * Handles the waiting requests of a connection that has closed. If the node is overloaded they are dropped, because
-   * the client has probably given up on them. Otherwise they still run.
+   * Handles the waiting requests of a connection that has closed. If the request queue has been busy for a while
+   * (`isBehind`), they are dropped, because the client has probably given up on them. Otherwise they begin now, except
+   * for those that have waited too long for their timeout.
    */
   ended(): void {
     if (requestQueue.isBehind) this.#held.length = 0;

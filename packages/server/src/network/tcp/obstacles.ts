@@ -14,7 +14,8 @@ const ADDRESSES_MAX = 256;
 const FRESH_MS = 30_000;
 /**
  * The errors of connections to a member that is down or restarting. They are not logged here, because the failure
- * detector reports such members.
+ * detector reports such members. The exception is a TLS handshake that the member breaks off while this node requires
+ * TLS: that member may have been started without it.
  */
 const ORDINARY = new Set(["ECONNREFUSED", "ECONNRESET", "EPIPE"]);
 
@@ -82,8 +83,8 @@ export class Obstacles {
   }
 
   /**
-   * Logs a warning if TLS has rejected the certificate of an inbound connection. Call this when its handshake is
-   * complete.
+   * Logs a warning if TLS has rejected the certificate of an inbound connection. Repeated warnings are rate-limited.
+   * Call this when its handshake is complete.
    */
   accepted(socket: TLSSocket): void {
     const why = distrustOf(socket);
@@ -92,7 +93,10 @@ export class Obstacles {
     this.#write("TLS refuses the certificate of a connection", about);
   }
 
-  /** Logs why the TLS handshake of an inbound connection has failed. */
+  /**
+   * Logs why the TLS handshake of an inbound connection has failed, if the cause is an error of TLS itself. Repeated
+   * warnings are rate-limited.
+   */
   handshakeFailed(error: SocketError, from: string): void {
     // Port probes and clients that give up also end a handshake, but without a TLS error. They are not worth a warning.
     if (error.code?.startsWith("ERR_SSL_") !== true) return;

@@ -20,8 +20,9 @@ export class OtherReleases {
   }
 
   /**
-   * If `first`, the first bytes of a connection from `host`, are a greeting in a protocol version that this node does
-   * not support, logs that and returns a `refused` frame in that version. Otherwise returns undefined.
+   * If `first`, the first bytes of a connection from `host`, are a greeting whose header has a protocol version that
+   * this node cannot read, returns a `refused` frame in that version. That is also logged, at most once a minute for
+   * each host. Otherwise returns undefined.
    */
   refusalFor(first: Buffer, host: string): Uint8Array | undefined {
     const header = headerOf(first);

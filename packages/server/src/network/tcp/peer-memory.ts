@@ -20,7 +20,7 @@ const ADDRESS_SHARE = 3 / 4;
 const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
-  /** How many connections from one IP address fit into the limit, if they have no buffered data. */
+  /** How many connections without buffered data fit into the share of the memory that one IP address may hold. */
   readonly connectionsMax: number;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;

@@ -1,14 +1,14 @@
 /**
- * The network port over TCP. A node opens one connection to each address that it sends requests to, and accepts a
- * limited number of connections from others. Frames that are sent in the same turn of the event loop are written
- * together.
+ * The network port over TCP. A node opens one connection to each address that it sends requests to, and a second one
+ * for gossip if the first is congested. It accepts a limited number of connections from others. Frames that are sent in
+ * the same turn of the event loop are written together.
  *
  * Replies return on the connection of their request. So two nodes that ask each other have two connections, and each
  * can close and reopen its own when no replies arrive, without waiting for TCP to notice a dead connection.
  *
- * Byte arrays in a received message share memory with the buffer that the socket has read (at most 64 KiB). They may be
- * used until a flush has ended, but must be copied if they are kept longer. Copying every frame on arrival would cost
- * more, as measurements showed, because only few are kept.
+ * Byte arrays in a received message are slices of the buffer that the socket has read (at most 64 KiB), and keep that
+ * whole buffer in memory. So an array must be copied if it is kept for longer than it takes to handle the message and
+ * fsync its data. Copying every frame on arrival would cost more, as measurements showed, because only few are kept.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import {
@@ -224,7 +224,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     });
   }
 
-  // The methods that sessions call (`SessionOwner`).
+  // The following methods implement `SessionOwner`. A session runs the peer protocol on one connection. It calls them
+  // to get this node's part of the handshake, and to report the messages that arrive and the connection's end.
 
   hello(to?: Address | Hello): Hello {
     return this.#options.hello(to);
@@ -267,8 +268,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     session.pipe.receivedFrameBytesMax = isMember ? frameBytesMax : clientFrameBytesMax;
     if (session.hello.role === "client")
       this.#clients.set(session, new ClientRequests(session, this.#options.handler, this.#clock));
-    // A member that starts connects to all members it knows. This is a sign that the network may work again, so
-    // addresses that could not be reached are tried without further delay.
+    // A member has connected to this node, as each member does when it starts. That is a sign that a member which was
+    // unreachable may be back, so the backoff after failed attempts to connect ends for all addresses.
     if (isMember) for (const peer of this.#peers.values()) peer.endPause(this.#clock.monotonicMs());
   }
 
@@ -303,8 +304,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   replyLost(session: TcpSession, why: SendResult): void {
     this.#counts.framesRefused++;
-    // This client sends requests without reading the replies. The connection is closed, because the replies fill this
-    // node's memory.
+    // The other side sends requests without reading the replies. The connection is closed, because the replies fill
+    // this node's memory.
     if (why === "full" && session.side === "acceptor") session.pipe.destroy("replies are not read");
   }
 
@@ -335,7 +336,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   /**
    * With TLS, a member's certificate must carry the name that its greeting claims. Returns the reason for rejecting the
-   * connection if it does not.
+   * connection if it does not. While TLS is optional, a member without a valid certificate is not rejected here.
    */
   #nameProblem({ role, name }: Hello, certified: Certified | undefined): string | undefined {
     const { tls } = this.#options;

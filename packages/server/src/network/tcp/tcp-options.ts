@@ -63,7 +63,8 @@ export interface TcpNetworkOptions {
    */
   readonly httpAddress?: () => string;
   /**
-   * Overrides for the default limits. To allow larger values than by default, `clientFrameBytesMax` must be raised too.
+   * Overrides for the default limits. If the node's limit on the size of a stored value is raised,
+   * `clientFrameBytesMax` must be raised too, because a client's frame must hold a whole value.
    */
   readonly limits?: Partial<TransportLimits>;
   readonly clock?: Clock;
@@ -81,14 +82,14 @@ export interface TcpStats {
   /** Frames that were not sent, because the queue was full or there was no connection. */
   readonly framesRefused: number;
   /**
-   * Connections that were closed because of invalid bytes (`malformed`), or because one side did not accept the other's
-   * greeting (`refused`).
+   * The numbers of connections that were closed because of invalid bytes (`malformed`), or because one side refused the
+   * other (`refused`), for example for its greeting or because it had too many connections.
    */
   readonly malformed: number;
   readonly refused: number;
   /**
-   * `heldBytes` is the memory of incomplete frames and unread replies. `cut` counts the connections that were closed to
-   * free such memory for others.
+   * `heldBytes` is the memory of the peer port's inbound connections: a fixed amount for each, plus their incomplete
+   * frames and unread replies. `cut` counts the connections that were closed to free such memory for others.
    */
   readonly heldBytes: number;
   readonly cut: number;

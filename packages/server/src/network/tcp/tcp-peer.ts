@@ -47,8 +47,9 @@ export class TcpPeer {
   }
 
   /**
-   * Whether much data waits on the connection, or has passed since the last call. A heartbeat could wait behind it for
-   * so long that this node seems down, so gossip is then also sent on a connection of its own (I199).
+   * Whether at least `CROWDED_BYTES` wait to be sent on the connection, or have been sent and received on it since the
+   * last call. A heartbeat could wait behind that data for so long that this node seems down, so gossip is then also
+   * sent on a connection of its own (I199).
    */
   isCrowded(): boolean {
     if (this.session?.isAdmitted !== true) return false;

@@ -1,7 +1,8 @@
 /**
  * A node's own certificate, its key, and the certificate of the authority that all members trust. They are the files
  * `tls.crt`, `tls.key` and `ca.crt` of one folder, as `kvorum certs node` and cert-manager write it. When they are
- * replaced, the node uses the new ones for all further connections.
+ * replaced by valid files, the node uses those for all further connections. If the new files are not valid, it logs a
+ * warning and keeps the old ones.
  */
 import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -23,7 +24,10 @@ const DAY_MS = 86_400_000;
 
 type Files = Readonly<Record<"ca" | "cert" | "key", PemFile & { readonly content: Buffer }>>;
 
-/** Files that have passed all checks. */
+/**
+ * Certificate files that were found valid when they were loaded: the key belongs to the certificate, which names this
+ * member and is trusted by `ca.crt`, and a trial handshake with them has succeeded.
+ */
 interface Loaded {
   readonly files: Files;
   readonly pem: CheckedTls["pem"];
@@ -90,8 +94,8 @@ export class Certificates {
   }
 
   /**
-   * Calls `use` with the current certificates, and again whenever changed files have passed the checks. The first call
-   * starts polling the files.
+   * Calls `use` with the current certificates, and again whenever the files have changed and are valid for this member.
+   * The first call starts polling the files.
    */
   follow(use: (options: SecureContextOptions) => void): void {
     if (this.#listeners.length === 0) this.#lookLater();

@@ -59,7 +59,10 @@ const SIBLINGS = [1, 2, 3, 4, 5, 7, 10, 25, 50, 100, 256];
 
 export class NodeMetrics {
   readonly registry = new Registry();
-  /** Finds the most requested keys. The APIs report to it each read or write of a single key. */
+  /**
+   * Finds the most requested keys, from the reads and writes of single keys that the APIs report to it. Puts that the
+   * typed client sends as one batch are not reported.
+   */
   readonly hotKeys = new HotKeys(systemClock);
   /**
    * The number of requests by operation and result. It is copied into prom-client's counter only when Prometheus asks,

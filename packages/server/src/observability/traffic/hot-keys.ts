@@ -31,7 +31,7 @@ interface Counter {
 export interface HotKey {
   /** The key's encoded ID: its bucket, its key and, in an ordered bucket, its sort key. `namesOf` decodes it. */
   readonly id: Buffer;
-  /** The key's reads and writes per second. */
+  /** The key's reads and writes per second, estimated from the sampled requests. */
   readonly reads: number;
   readonly writes: number;
   /** This key's fraction of all reads and writes of single keys, from 0 to 1. */

@@ -34,8 +34,10 @@ interface Totals {
 }
 
 /**
- * The fields of a sample, which describes a node's traffic during one interval. Rates are per second, and latency
- * percentiles are in milliseconds. A percentile is null if there was no such request.
+ * The fields of a sample, which describes a node's reads and writes of single keys during one interval. `refused`
+ * counts those that were rejected as `overloaded`, `failed` those with another error that the cluster caused, and
+ * `conflicts` the reads that found siblings. Rates are per second, and latency percentiles are in milliseconds. A
+ * percentile is null if there was no such request, and all fields are null for an interval that was not sampled.
  */
 export const sampleFields = [
   "reads",

@@ -1,6 +1,7 @@
 /**
- * Keeps the latest slow requests with their traces in memory, for `GET /v1/slow-requests`. The node reports each by a
- * call of its log function, which `SlowRequests` wraps.
+ * Keeps the latest slow requests with their traces in memory, for `GET /v1/slow-requests`. `SlowRequests` learns of
+ * them by wrapping the node's log function. The node logs only a limited number of slow requests each second, so under
+ * overload some are missing here too.
  */
 import { SLOW_REQUEST, SYSTEM_BUCKET, type Clock, type Log, type Trace } from "@kvorum/core";
 
