@@ -17,7 +17,9 @@ export interface Draft extends Stored {
   readonly ttl?: number | undefined;
   /**
    * Marks the write as a touch, which only renews the value's expiry, as for a session that is still in use. In an
-   * eventually consistent bucket, it then loses to any concurrent write or delete.
+   * eventually consistent bucket, a touch counts as being as old as the value that it renews, so it does not undo a
+   * concurrent write or delete of that value. The mark is dropped if the touch shares its request with an ordinary
+   * write.
    */
   readonly isTouch?: boolean;
 }

@@ -9,8 +9,9 @@ import type { Stored } from "./changes.js";
 const MARK = "; namespace=";
 
 /**
- * Returns the suffix for a value's content type that identifies its Keyv namespace. A value gets it if its key does not
- * tell the namespace, because the key has no prefix, or one that also fits a shorter namespace.
+ * Returns the suffix for a value's content type that identifies its Keyv namespace. A value gets this suffix if its key
+ * alone does not show the namespace. That is the case if the key has no namespace prefix, or if the namespace's name
+ * contains the separator: the key `a:b:c` could belong to the namespace `a:b` or to `a`.
  */
 export function markOf(namespace: string | undefined): string {
   return MARK + createHash("sha256").update(String(namespace)).digest("hex").slice(0, 16);

@@ -6,8 +6,8 @@ import { lasting, until, type Draft, type Stored } from "./changes.js";
 
 const TEXT_TYPE = "text/plain; charset=utf-8";
 /**
- * The content type for objects, which a Keyv passes if its serialization is turned off. They are stored in V8's
- * serialization format.
+ * The content type for values other than strings, which a Keyv passes if its serialization is turned off. They are
+ * stored in V8's serialization format.
  */
 const CLONE_TYPE = "application/x-v8-serialized";
 
@@ -38,8 +38,8 @@ export function valueIn(stored: Stored | undefined): unknown {
 }
 
 /**
- * Extracts the expiration time from a value in Keyv's default serialization, `{"value":…,"expires":…}`. Returns
- * undefined for any other value.
+ * Extracts the expiration time, in milliseconds since the epoch, from a value in Keyv's default serialization,
+ * `{"value":…,"expires":…}`. Returns undefined for any other value.
  */
 function endOf(value: unknown): number | undefined {
   if (typeof value !== "string" || !value.startsWith('{"value":')) return undefined;

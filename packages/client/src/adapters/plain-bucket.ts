@@ -1,7 +1,8 @@
 /**
  * Reads and writes a bucket for the adapters (for libraries such as Keyv), once it is known whether the bucket is
- * strongly or eventually consistent. In both cases a read returns one value, by last write wins if there are siblings,
- * and a write replaces it.
+ * strongly or eventually consistent. In both cases a read returns at most one value, and a write replaces it. Of
+ * several siblings, a read returns the newest. With `isDeleteFinal`, it returns nothing if a concurrent delete
+ * conflicts with them.
  */
 import { touchOf } from "@kvorum/core/client";
 import { NO_OPTIONS, writingOf } from "../options/asked.js";
@@ -60,8 +61,8 @@ export class PlainBucket {
   }
 
   /**
-   * `registers` is needed even for an eventually consistent bucket, because this object for strongly consistent
-   * requests also provides the bucket's name, the client's transport and its default options.
+   * `registers` sends the reads and writes of a strongly consistent bucket. It is needed for an eventually consistent
+   * bucket too, because the constructor takes the bucket's name, the transport and the default options from it.
    */
   private constructor(
     registers: Registers<Stored>,

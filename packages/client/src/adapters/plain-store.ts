@@ -97,7 +97,8 @@ export class PlainStore {
 
   /**
    * Calls `onChange` for each change of a key with `prefix`. Resolves, once the watch has begun, with a function that
-   * ends it. If changes may have been missed (a `reset` event), every existing key is reported as changed.
+   * ends it. If changes may have been missed (a `reset` event), every existing key with that prefix is reported as
+   * changed. A delete that was missed is not reported.
    */
   watch(prefix: string, onChange: (key: string, isDeleted: boolean) => void): Promise<() => void> {
     const ending = new AbortController();

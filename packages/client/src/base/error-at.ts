@@ -1,6 +1,6 @@
 /**
- * Adds to an error which call of a bucket failed, and a stack trace that leads to the line of the program that made the
- * call.
+ * Adds to an error the bucket and key of the call that failed, and a stack trace that leads to the line of the program
+ * that made the call.
  */
 import { KvorumError, TimeoutError } from "./errors.js";
 

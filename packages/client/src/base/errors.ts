@@ -20,14 +20,14 @@ import type { Sibling } from "./results/sibling.js";
  * - `unreachable`: no node accepted the request, or responded to it.
  * - `closed`: the client is closed.
  * - `protocol`: the client received a response that it does not understand.
- * - `conflict`: the resolver left the choice to a person.
+ * - `conflict`: the resolver left the choice to a person, or the codec rejected the merged value.
  * - `unresolved`: the program read siblings as if they were one value.
  * - `bad-value`: the codec rejected the value.
- * - `resolver-failed`: the resolver threw an error, or returned no value.
+ * - `resolver-failed`: the resolver threw an error, or returned undefined or a promise.
  * - `context-used`: a different save of the document has already used this context.
  * - `session-not-met`: no reachable replica has everything that this session has seen.
  * - `cluster-changed`: only nodes of another cluster respond, as after a restore. Connect again.
- * - `subscription-restarted`: passed to a subscription's `onError` before all keys come again
+ * - `subscription-restarted`: a subscription is about to deliver all keys again. Only its `onError` gets this.
  * - `lock-lost`: a lock was lost (this is the reason of its `signal`), or its `ttl` was too short to acquire it.
  */
 export type KvorumErrorCode =
@@ -47,7 +47,7 @@ export type KvorumErrorCode =
 
 export interface KvorumErrorDetails {
   /**
-   * Whether a failed write may have taken effect. `none`: no replica was asked to store it. `unknown`: the value may be
+   * Whether a failed write may have taken effect. `none`: the write did not take place. `unknown`: the value may be
    * stored, now or later, and only a retry with the same idempotency key is safe.
    */
   readonly effect?: Effect;
@@ -65,18 +65,24 @@ export interface Unreadable {
   readonly error: KvorumError;
 }
 
-/** Base class of all errors of this client. `code` is stable; `message` is for people and may change. */
+/**
+ * Base class of this client's error classes. `code` is stable; `message` is for people and may change. A call can also
+ * reject with other errors, such as the reason of its aborted `signal`, or what an update's function has thrown.
+ */
 export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
   readonly code: KvorumErrorCode;
   readonly effect: Effect;
   /** The trace of the request, if the call had `explain: true` and a node responded. */
   declare readonly trace?: Trace;
-  /** If the client's schema or the cluster has refused a write with `bad-value`: what is wrong with it, by JSON Pointer. */
+  /**
+   * The problems that the client's schema or the cluster has found in a written value, each with the JSON Pointer of
+   * the invalid part. Only errors with the code `bad-value` can have this field.
+   */
   declare readonly issues?: readonly Issue[];
   /**
    * The first 100 items that a list has skipped because they could not be decoded or resolved. It is set on the error
-   * that the list throws after its last readable item, and is not enumerable.
+   * that a list without the option `onUnreadable` throws after its last readable item, and is not enumerable.
    */
   declare readonly unreadable?: readonly Unreadable[];
   /**
@@ -201,7 +207,7 @@ export interface KeyTrouble<T> {
   readonly key: string;
   /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
-  /** All versions that the read of the key returned. */
+  /** The versions that the read of the key returned, without deleted ones. */
   readonly siblings: readonly Sibling<T>[];
   /** The causal context of `siblings`. A `put` with it replaces exactly those versions. */
   readonly context: string;
@@ -244,8 +250,9 @@ export interface Unmerged {
 }
 
 /**
- * The key has several versions, and the resolver leaves the choice to a person. Choose or merge them, then `put` the
- * result with `context`. `bucket.isConflict(error)` gives a caught error the type of the bucket's values.
+ * The key has several versions, and the resolver leaves the choice to a person, or the codec rejects their merged
+ * value. Choose or merge the versions, then `put` the result with `context`. `bucket.isConflict(error)` gives a caught
+ * error the type of the bucket's values.
  */
 export class ConflictError<T = unknown> extends SiblingsError<T> implements Unmerged {
   override readonly name = "ConflictError";
@@ -259,7 +266,10 @@ export class ConflictError<T = unknown> extends SiblingsError<T> implements Unme
   }
 }
 
-/** The resolver threw an error (`cause`) or returned undefined. Nothing was written, and the siblings remain. */
+/**
+ * The resolver threw an error (`cause`), or returned undefined or a promise. Nothing was written, and the siblings
+ * remain. If a resolver throws a KvorumError, the call rejects with that error instead.
+ */
 export class ResolverError<T = unknown> extends SiblingsError<T> {
   override readonly name = "ResolverError";
 
@@ -268,7 +278,10 @@ export class ResolverError<T = unknown> extends SiblingsError<T> {
   }
 }
 
-/** No node accepted the request, or the connection was lost before the response arrived. */
+/**
+ * No node accepted the request, or no confirmation of it arrived, as when the connection is lost. The cause can also be
+ * that the client's token function has failed. `effect` tells whether a write may have been applied.
+ */
 export class UnreachableError extends KvorumError {
   override readonly name = "UnreachableError";
 

@@ -14,8 +14,9 @@ export interface ItemKey {
 export type Key = string | ItemKey;
 
 /**
- * Converts a key to a new `{ key, sort }` object, which has no `sort` field unless there is a sort key. An invalid
- * argument from plain JavaScript is passed on as `key`, so that the later check can reject it.
+ * Converts a key to a new `{ key, sort }` object, which has no `sort` field unless there is a sort key. This does not
+ * throw for an invalid argument from plain JavaScript, such as null. It returns that argument as `key`, so that the
+ * call fails with a ValidationError when it validates its key.
  */
 export function itemKeyOf(key: Key): ItemKey {
   if (typeof key !== "object" || key === null || !("key" in key)) return { key };

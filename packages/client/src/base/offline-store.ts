@@ -52,7 +52,10 @@ export interface OwnStore extends OfflineStore {
 
 const METHODS = ["get", "put", "delete", "keys"] as const;
 
-/** Validates a value of the option `offline`. Returns what is wrong with it, or undefined if it is valid. */
+/**
+ * Checks that the option `offline` is a non-empty name, or an object with the methods of an `OfflineStore`. Returns
+ * what is wrong with it, or undefined if it is valid.
+ */
 export function offlineProblem(option: unknown): string | undefined {
   if (typeof option === "string") return option === "" ? "offline is the name of a database, and not empty" : undefined;
   const missing = METHODS.filter((name) => typeof (option as Partial<OfflineStore> | null)?.[name] !== "function");

@@ -13,9 +13,9 @@ const PAUSE_MAX_MS = 1_000;
 const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
- * For how long after its first attempt an editor's save or a transaction with an unknown outcome may be sent again. The
- * cluster keeps the write's deduplication record for ten minutes, and would apply a later retry a second time. The
- * limit is only five minutes, to leave the last attempt time to arrive (I1252).
+ * For how long after its first attempt an editor's save or a transaction with an unknown outcome can safely be sent
+ * again. The cluster keeps the write's deduplication record for ten minutes, and would apply a later retry a second
+ * time. The limit is only five minutes, to leave the last attempt time to arrive (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -32,8 +32,8 @@ const passing: ReadonlySet<KvorumErrorCode> = new Set<KvorumErrorCode>([
 ]);
 
 /**
- * An error from the cluster or the client. `members` is set if R or W exceeds the number of members, and then a retry
- * cannot succeed.
+ * The fields of an error that tell whether a retry may succeed. `members` is the number of members. It is set only if R
+ * or W exceeds that number, and then a retry cannot succeed.
  */
 interface Said {
   readonly code: KvorumErrorCode;
@@ -88,7 +88,8 @@ export function retryPauseMs(error?: unknown, failures = 1): number {
 
 /**
  * Retries `ask` with exponential backoff and without a deadline, for as long as `goesOn` accepts its errors. By
- * default, those are the temporary ones.
+ * default, those are the errors of an outage or an overload that `passing` lists. It rejects if the caller aborts or
+ * the client is closed during a pause.
  */
 export async function untilAnswered<T>(
   ask: () => Promise<T>,

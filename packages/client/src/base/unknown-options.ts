@@ -4,7 +4,7 @@ import { ValidationError } from "./errors.js";
 
 /**
  * Patterns for the names that options have in other stores, each with the Kvorum option that an error message suggests
- * instead.
+ * instead. The first match whose Kvorum option the call supports is used.
  */
 const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(expir|ttl|timetolive|lifetime|maxage|[ep]x$)/i, "ttl"],

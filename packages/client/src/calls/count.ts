@@ -1,5 +1,6 @@
 /**
- * Counts the results of a find or a range. The nodes read and check each result, but send only the number of results.
+ * Counts the results of a find or a range. The nodes run the same query as if they were to list the results, but send
+ * only the number of results in each page.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { msOf } from "../base/durations.js";

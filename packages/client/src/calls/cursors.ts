@@ -48,9 +48,9 @@ export function withCursor<T extends object>(
   list: ListName | undefined,
   bare: () => string,
 ): T & WithCursor {
-  // The node sends a find's cursor with each result, so there is nothing to compute lazily. It can also be an ordinary,
-  // enumerable field. The results of other lists hide theirs for the sake of older programs, but those of `find` have
-  // always had one.
+  // The node sends a find's cursor with each result, so there is nothing to compute lazily. That cursor is an ordinary,
+  // enumerable field. In other lists it is not enumerable, so that programs which were written before results had
+  // cursors see no new field when they copy or serialize a result. The results of `find` have always had the field.
   if (list === undefined) return Object.assign(result, { cursor: bare() });
   Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
   return Object.defineProperty(result, "cursor", property) as T & WithCursor;

@@ -10,7 +10,8 @@ import { withoutReadName } from "../base/results/read-names.js";
 /**
  * Returns a text that is equal for equal data, by which a live query recognizes a result that has not changed. Returns
  * undefined if the result cannot be compared in this way: if it has a cycle, or contains a function or an instance of a
- * class, whose hidden state could differ.
+ * class, whose hidden state could differ. The exceptions are bytes, maps, sets, errors (by their message), the siblings
+ * of a read, and objects with a `toJSON` method, such as dates.
  */
 export function fingerprintOf(result: unknown): string | undefined {
   try {

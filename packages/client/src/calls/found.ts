@@ -12,16 +12,26 @@ import type { Sibling } from "../base/results/read-result.js";
 import type { WriteResult } from "../port/request-options.js";
 import type { ExplainOptions } from "../options/buckets.js";
 
-/** The result of a read that has one value: either the key's only version, or what a resolver has made of several. */
+/**
+ * The result of a read that has one value: either the key's only version, or what a resolver has made of several.
+ * `update` and `patch` return their new value in this form too.
+ */
 export interface Resolved<T> {
   readonly value: T;
-  /** The causal context of the read. A `put` or `delete` with it replaces exactly the versions that were read. */
+  /**
+   * The causal context. After a read, a `put` or `delete` with it replaces exactly the versions that were read. After
+   * an `update` or a `patch`, it also covers the new version, unless the update shared its write with later ones.
+   */
   readonly context: string;
-  /** The number of versions that the read found. */
+  /**
+   * The number of versions that the read found, without deleted ones. After a `patch`, it is the number that the key
+   * has after the write.
+   */
   readonly siblings: number;
   /**
    * When the value expires, in milliseconds since the epoch. It is absent if the value does not expire. A value that
-   * was merged from several versions expires when the last of them does.
+   * was merged from several versions expires when the last of them does. If the resolver has chosen one version's
+   * value, that version's expiry applies.
    */
   readonly expires?: number;
   /**
@@ -36,13 +46,13 @@ export interface Resolved<T> {
 /** The result of a write. */
 export interface Written {
   /**
-   * The causal context of this write. It covers the new version and those that it replaced, so a later `put` with it
-   * replaces exactly these.
+   * The causal context for a following write of the key. In a bucket from `kv.bucket`, it covers the new version and
+   * those that it replaced, but no concurrent sibling, so a later `put` with it replaces only this write.
    */
   readonly context: string;
   /**
-   * The number of versions that the write's coordinator has for the key now. More than one means that there are
-   * concurrent versions, which `update` resolves.
+   * The number of versions, without deleted ones, that the write's coordinator has for the key now. More than one means
+   * that there are concurrent versions, which `update` resolves.
    */
   readonly siblings: number;
   /** The trace of the request, if the call had the option `explain`. */

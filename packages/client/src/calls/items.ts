@@ -1,6 +1,7 @@
 /**
  * Implements collections for every kind of bucket. A collection is the set of items that have the same key in an
- * ordered bucket. Each of its methods calls the bucket's method of the same name, with the collection's key filled in.
+ * ordered bucket. The methods that this file gives it call the bucket's method of the same name, with the collection's
+ * key filled in. Each kind of bucket adds further ones, such as `range`.
  */
 import { sortProblem } from "@kvorum/core/client";
 import { ValidationError } from "../base/errors.js";

@@ -17,7 +17,10 @@ export interface Conflict {
   /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
   readonly siblings: number;
-  /** When the conflict arose, that is, when the key's second version was written, in milliseconds since the epoch. */
+  /**
+   * When the conflict arose, that is, when the second oldest of the key's current versions was written, in milliseconds
+   * since the epoch.
+   */
   readonly since: number;
 }
 
@@ -77,8 +80,9 @@ export async function* keysOf(
 }
 
 /**
- * Lists the keys that have several concurrent versions, as reported by the members that can be reached. The list may
- * still contain a key that was resolved a moment ago.
+ * Lists the keys that have several concurrent versions, as reported by the members that can be reached. With `deletes`,
+ * it also lists the keys whose only value conflicts with a concurrent delete. The list may still contain a key that was
+ * resolved a moment ago.
  */
 export async function* conflictsOf(
   transport: Transport,

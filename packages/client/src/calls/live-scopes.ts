@@ -16,8 +16,9 @@ export interface LiveScope {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /**
-   * Runs before a live query's first request for this bucket's changes, and again until one has succeeded. A strongly
-   * consistent bucket uses it to make sure that the bucket exists.
+   * Runs before a live query's first request for this bucket's changes, and again until one has succeeded. A bucket
+   * from `consistentBucket` uses it to make the bucket strongly consistent if it is not yet, because members would not
+   * reject a watch of the wrong kind of bucket.
    */
   readonly prepare?: (signal: AbortSignal) => Promise<unknown>;
 }

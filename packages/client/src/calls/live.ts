@@ -37,8 +37,9 @@ export type Live<R> =
   | { readonly value: R | undefined; readonly error: KvorumError };
 
 /**
- * Runs a live query, which yields the result of `read` at the start and after each change. `own` is the bucket on which
- * it was started, and the options `key` and `prefix` narrow what is watched there.
+ * Runs a live query, which calls `read` at the start and after changes, and yields each result unless it is known to
+ * equal the previous one. `own` is the bucket on which it was started, and the options `key` and `prefix` narrow what
+ * is watched there.
  */
 export async function* liveOf<R>(
   own: LiveScope,

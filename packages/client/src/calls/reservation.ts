@@ -1,7 +1,8 @@
 /**
  * A *reservation* makes other writers of some keys wait from a client's read until its following write, for up to a
- * second. A client uses one after its conditional write has failed because another client wrote first, so that its next
- * attempt is likely to succeed (decision 70).
+ * second. A client uses one after another client has written first, so that its own next attempt is likely to succeed
+ * (decision 70). A transaction can do so after one such failure, and an update of a strongly consistent key after
+ * several.
  */
 import { isWrite, u32At, type Operation } from "@kvorum/core/client";
 import { sha256, utf8 } from "#platform";

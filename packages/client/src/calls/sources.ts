@@ -59,7 +59,8 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
  * Returns the stored value of which a put that follows this read counts as an edit. With a schema, the put copies from
  * it the parts that the program has not changed or cannot see. With several siblings, that stored value is `chosen`,
  * the bytes that a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's rules, so
- * that the fields which the schema hides from the program are merged too.
+ * that the fields which the schema hides from the program are merged too. If the siblings do not merge as JSON, the
+ * result has no `bytes`.
  */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };
@@ -76,7 +77,10 @@ export interface EarlierRead {
   readonly key: string;
   /** Reads the key's current state, from `r` replicas if that is given. */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
-  /** Returns the bytes of the value that the program would get for `read`, such as a document's merged value. */
+  /**
+   * Returns the bytes of the value that the program would get for `read`, such as a document's merged value. It may
+   * return undefined if the key has no more than one version, because that version's stored bytes are then used.
+   */
   readonly shown?: (read: ReadResult) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
 }
 
@@ -85,6 +89,8 @@ export interface EarlierRead {
  * that read returned. This process may not remember the read, for example if a web form is submitted to a different
  * server. The key is then read again, and its current value is used instead. If the token may not read, the value is
  * encoded on its own.
+ * @throws ConditionFailedError if that new read shows a write since the earlier one, and the value has a counter that
+ * the schema hides or converts.
  */
 export function encodedAfter<T>(
   place: Place<T>,

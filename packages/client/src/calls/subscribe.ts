@@ -36,10 +36,14 @@ export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
   /**
    * Called when the handler has thrown, or a changed value cannot be decoded or resolved. That key's change is
    * delivered again later. It is also called, without a key and with the code `subscription-restarted`, before all keys
-   * are delivered again because the bucket has lost data. If this function throws, `subscribe` rejects with that error.
+   * are delivered again because the bucket may have lost data, as after a restore. If this function throws, `subscribe`
+   * rejects with that error.
    */
   readonly onError?: ((error: unknown, key: ItemKey | undefined) => unknown) | undefined;
-  /** Called once the subscription exists. Each write that begins after that is delivered. */
+  /**
+   * Called once the subscription exists. From then on, each write of a subscribed key causes that key's latest state to
+   * be delivered. Several quick writes may arrive as one change.
+   */
   readonly onReady?: (() => unknown) | undefined;
 }
 
@@ -75,7 +79,8 @@ const LAST_REPORT_MS = 5_000;
 
 /**
  * Creates the subscription if it does not exist, and runs a worker for it until the signal is aborted or an error ends
- * it. `prepare` runs before the first request, and is retried with it while the cluster is unreachable.
+ * it. `prepare` runs before the first request, for example to make the bucket strongly consistent. Both are retried
+ * while the cluster is unreachable.
  */
 export async function subscribeTo<Found extends object>(
   source: ValueSource<Found>,
@@ -213,7 +218,8 @@ class Worker<Found extends object> {
 
   /**
    * Tells the cluster which changes this worker has finished, failed, given back or is still working on, and asks for
-   * more. It retries during an outage.
+   * more. It retries during an outage. A worker that is stopping retries only if it has changes to report on, and for
+   * at most `LAST_REPORT_MS`.
    */
   #report(): Promise<WorkPage> {
     const { bucket, transport } = this.source;

@@ -32,8 +32,9 @@ export class UnreadableItems {
   }
 
   /**
-   * Call this at the end of the list. If items were skipped, it throws the error of the first one, so that programs can
-   * catch the same class and code as for `get`. The error lists the skipped items in `unreadable`.
+   * Call this at the end of the list. If items were skipped and not passed to `onUnreadable`, it throws the error of
+   * the first one, so that programs can catch the same class and code as for `get`. The error lists the first
+   * `clientUnreadableMax` skipped items in `unreadable`.
    */
   throwIfAny(): void {
     const error = this.#items[0]?.error;

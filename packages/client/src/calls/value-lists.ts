@@ -1,6 +1,6 @@
 /**
- * Implements the lists that return values: a bucket's `entries`, and the `range` of a collection. Eventually and
- * strongly consistent buckets share this code.
+ * Implements the lists that return values: a bucket's `entries`, and the `range` of a collection. `find` decodes its
+ * results here too. Eventually and strongly consistent buckets share this code.
  */
 import { boundsProblem, cursorBehind, cursorBehindEntry, sharedLimits, type ListName } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../base/errors.js";
@@ -51,7 +51,10 @@ export interface ValueSource<Found extends object> {
    * method.
    */
   reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
-  /** Turns the read of one key into a result, by applying the bucket's codec and resolver as `get` does. */
+  /**
+   * Turns the read of one key into a result, by applying the bucket's codec and resolver as `get` does. It returns
+   * undefined if the key has no value, and the list then skips that key.
+   */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
 
@@ -62,7 +65,8 @@ export interface ValueSource<Found extends object> {
 export interface ValueList<Item> {
   /**
    * The parameters that identify the list. Each cursor has a checksum of them, so that it is rejected in another list.
-   * It is undefined for a find, whose cursors the node creates and checks.
+   * A range's `start` and `end` are not among them, because they may change from page to page. `name` is undefined for
+   * a find, whose cursors the node creates and checks.
    */
   readonly name: ListName | undefined;
   /** The bucket, or the bucket and key, with which the messages of this list's errors begin. */
@@ -80,7 +84,8 @@ export interface ValueList<Item> {
 
 /**
  * Yields the decoded results of a list, starting after `options.cursor`. Each has its key or sort key, and its own
- * cursor.
+ * cursor. An item that cannot be decoded or resolved is skipped, and is reported to `onUnreadable`, or else by an error
+ * at the end of the list.
  */
 export async function* resultsOf<
   Found extends object,
@@ -165,8 +170,8 @@ export function rangeList(
   const { bucket, transport, consistent } = source;
   const { prefix = "", start, end, reverse = false } = options;
   const r = consistent ? undefined : options.r;
-  // Check the bounds here, because encoding them as UTF-8 would change a lone surrogate, and an overlong text would not
-  // fit into a message.
+  // Reject bounds that are not valid sort keys here, and do not leave that to the node. Encoding a bound as UTF-8 would
+  // silently change a lone surrogate, and an overlong bound would not fit into a message.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return {

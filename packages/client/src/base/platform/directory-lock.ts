@@ -1,7 +1,8 @@
 /**
- * A lock on a directory, which the operating system releases when the holder's process ends. It also works between
- * containers that share the directory. Node.js cannot lock files, so the holder listens on a Unix socket in the
- * directory. A socket file on which nobody listens was left by a crash, and does not count as a lock.
+ * A lock on a directory, which the operating system releases when the holder's process ends. Node.js cannot lock files,
+ * so the holder listens on a Unix socket in the directory, which also works between containers that share the
+ * directory. A socket file on which nobody listens was left by a crash, and does not count as a lock. On Windows, the
+ * holder listens on a named pipe instead.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";

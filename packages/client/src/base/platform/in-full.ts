@@ -1,9 +1,12 @@
 /**
  * Prints any value as text, in runtimes that lack Node's `inspect`. Values with different contents get different texts,
- * so the text can be used to compare them.
+ * so the text can be used to compare them. Private and non-enumerable fields are not printed, so values that differ
+ * only in those may get the same text.
  */
 
-/** Prints `value` with all its contents. `around` lists the objects that contain it, in order to detect cycles. */
+/**
+ * Prints `value` and its contents, to any depth. `around` lists the objects that contain it, in order to detect cycles.
+ */
 export function inFull(value: unknown, around: readonly object[] = []): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;

@@ -16,7 +16,8 @@ interface Ws {
 
 /**
  * Returns a function that opens TCP or TLS sockets to peer ports. The sockets do not keep the process alive, so that an
- * idle client lets it exit. `ClientSession` keeps it alive while calls are pending.
+ * idle client lets it exit. `ClientSession` keeps it alive while calls are pending. If the client has an access token
+ * (`hasToken`), the dates, chain and key usage of its own certificate in `tls` are not checked.
  */
 export async function peerSockets(tls: TlsOptions | undefined, hasToken: boolean): Promise<OpenPeerSocket> {
   const secure = tls && secureContextOf(tls, hasToken);

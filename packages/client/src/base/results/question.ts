@@ -1,13 +1,14 @@
 /** The types that describe the conflicts of a merge. They are derived from the type of the value. */
 
 /**
- * A conflict: a path at which the merge could not choose a value. The values are as they are stored, so no schema has
- * converted them.
+ * A conflict: a path at which the merge could not choose a value. The values are normally as they are stored, so no
+ * schema has converted them. In a ConflictError they are the decoded values instead if the resolver has merged those,
+ * or if the codec has rejected the merged value.
  */
 export interface UnmergedPath<Path extends string = string, Value = unknown> {
   /**
-   * A JSON Pointer, in which an element of a list is named by its ID, as in `/lines/sku=pen/qty`. `""` is the whole
-   * value.
+   * A JSON Pointer. In a list that is merged by its elements' IDs, an element is named by its ID: `/lines/sku=pen/qty`
+   * is the field `qty` of the element whose `sku` is `pen`. `""` is the whole value.
    */
   readonly path: Path;
   /**
@@ -16,8 +17,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
    */
   readonly kind: "conflict" | "unknown";
   /**
-   * The path's value in the common ancestor, before the conflicting changes. The field is undefined if that value is
-   * not known.
+   * The path's value in the common ancestor, before the conflicting changes. `ancestor` is undefined if that value is
+   * not known, and `ancestor.value` is undefined if the ancestor had nothing at the path.
    */
   readonly ancestor: { readonly value: Value | undefined } | undefined;
   /**
@@ -27,13 +28,19 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
   readonly candidates: readonly {
     /** The conflicting value. It is undefined if these siblings have nothing at the path. */
     readonly value: Value;
-    /** The siblings that have this value, as indexes into the list of the key's siblings. */
+    /**
+     * The siblings that have this value, as indexes into the list of the key's siblings. It is empty for a delete of
+     * the whole document.
+     */
     readonly siblings: readonly number[];
-    /** When the value was set, in milliseconds since the epoch. */
+    /**
+     * When the value was set, in milliseconds since the epoch. If several siblings have it, this is the latest of their
+     * times.
+     */
     readonly timestamp: number;
     /** If the cluster replicates with other clusters: the name of the cluster (site) in which the value was set. */
     readonly site?: string;
-    /** The `name` of the client that set the value, if it had a name. */
+    /** The `name` of the client that set the value, if it had a name and that name is still known. */
     readonly writer?: string;
   }[];
 }

@@ -11,10 +11,11 @@
 import { randomUUID } from "#platform";
 
 export const readKinds = {
-  /** The first character of a context whose read has found a value. */
+  /** The first character of a context whose read has found a value, or whose save has stored one. */
   value: "N",
   /**
-   * The first character of a context whose read has found no value. The context may still cover a tombstone, which can
+   * The first character of a context whose read has found no value, or that a delete has returned. A put with such a
+   * context creates the document, and does not send the rest of the context. That rest may cover a tombstone, which can
    * be garbage collected before the program saves.
    */
   nothing: "E",

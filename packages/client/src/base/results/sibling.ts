@@ -15,8 +15,8 @@ export interface Sibling<T> {
   readonly expires?: number | undefined;
   readonly contentType: string;
   /**
-   * The vector clock of the write, including its own dot. Compare two clocks to see whether one write had seen the
-   * other.
+   * The vector clock of the write, including its own dot. This write had seen another write with the dot `actor:n` if
+   * `clock[actor]` is at least `n`.
    */
   readonly clock: Readonly<Record<string, number>>;
   readonly origin: StoredSibling["origin"];

@@ -9,8 +9,9 @@ import type { Certified } from "@kvorum/core/client";
 const URI = /^URI:kvorum:(member|client):([A-Za-z0-9._-]{1,64})$/;
 
 /**
- * Returns the role and the names that a certificate states, or undefined if it states none or is ambiguous. `altNames`
- * has its subject alternative names in Node's form, such as `DNS:localhost, URI:kvorum:member:n1`.
+ * Returns the role and the names that a certificate states, or undefined if it states none or is ambiguous. It is
+ * ambiguous if it has several client names, or both a client's and a member's name. `altNames` has its subject
+ * alternative names in Node's form, such as `DNS:localhost, URI:kvorum:member:n1`.
  */
 export function namedIn(altNames: string | undefined): Certified | undefined {
   // Reject any list with quotes. Node quotes names that contain special characters. Kvorum's names have none, and a

@@ -59,8 +59,8 @@ function blocksOf({ name, content }: PemFile, kind: string, converter: string): 
 }
 
 /**
- * Decodes a file as UTF-8, or as UTF-16 if it begins with that byte order mark, because Windows PowerShell writes
- * UTF-16.
+ * Decodes a file as UTF-8, or as little-endian UTF-16 if it begins with the byte order mark of that encoding, which
+ * Windows PowerShell writes.
  */
 function textOf(content: string | Uint8Array): string {
   if (typeof content === "string") return content;

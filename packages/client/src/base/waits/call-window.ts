@@ -3,10 +3,11 @@
  * cluster would not respond to them any sooner.
  *
  * A *next step* is a request that continues a call which has already begun, such as the write of an update. Next steps
- * go ahead of new calls, so a call is queued only once, and what it has read stays fresh.
+ * go ahead of new calls, so a call waits behind new calls only once, and what it has read stays fresh.
  *
- * While new calls keep arriving faster than the cluster responds, the oldest of them are shed, and fewer requests are
- * in flight (decision 115). A next step is never shed, because that would waste the work of the steps before it.
+ * While new calls keep arriving faster than the cluster responds, the oldest of them are rejected unsent (*shed*), and
+ * fewer requests are in flight (decision 115). A next step can time out in the queue, but is never shed, because that
+ * would waste the work of the steps before it.
  */
 import { FloodLimit, FloodWatch } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
@@ -28,8 +29,9 @@ const RESERVE = 1 / 8;
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
 /**
- * Only this many requests of one bulk call count toward the lower limit of a flood. A large bulk call would otherwise
- * fill that limit alone, and all other calls would be shed until it ends.
+ * While calls arrive faster than the cluster responds (a flood), the client lowers its limit on requests in flight.
+ * Only this many requests of one bulk call, such as `getMany`, count toward that lowered limit. A large bulk call would
+ * otherwise fill it alone, and all other calls would be rejected until the bulk call ends.
  */
 const BULK_COUNTED_MAX = 8;
 
@@ -81,7 +83,8 @@ class Queue {
   tail = this.head;
   /**
    * The deadline of the request that was queued last, in milliseconds on the clock of `now()`. If the oldest request is
-   * about to time out, this shows whether much newer ones wait behind it.
+   * about to time out, this shows whether much newer ones wait behind it. In the queue of new calls, the oldest is then
+   * rejected, and leaves its slot to one that can still finish in time.
    */
   endMs = 0;
 
@@ -94,7 +97,10 @@ class Queue {
 
 export class CallWindow {
   #running = 0;
-  /** The running requests beyond `BULK_COUNTED_MAX` of their bulk calls. */
+  /**
+   * How many running requests do not count toward the lowered limit that applies while calls arrive faster than the
+   * cluster responds. These are the requests that each bulk call has in flight beyond `BULK_COUNTED_MAX`.
+   */
   #uncounted = 0;
   readonly #nextSteps = new Queue();
   readonly #newCalls = new Queue();
@@ -121,9 +127,9 @@ export class CallWindow {
 
   /**
    * Queues a request for which {@link tryEnter} has failed, and resolves when it has a slot. It waits for at most
-   * `queueMs`.
-   * It also rejects if the call is aborted or the client is closed.
-   * @throws OverloadedError if it gets no slot in time, or earlier if the queue is overloaded and drops old requests.
+   * `queueMs`. It also rejects if the call is aborted or the client is closed.
+   * @throws OverloadedError if it gets no slot in time, or earlier if it is a new call that is rejected in favor of
+   * newer ones.
    */
   enter(
     queueMs: number,

@@ -12,7 +12,8 @@ import { realTime } from "#platform";
 const LOOK_MS = 20;
 /**
  * Whether this runs in a web page. A Node.js process needs a timer that keeps it from exiting while a call is pending.
- * A page does not exit by itself, and a watch would make that timer run all day.
+ * A page does not exit by itself, so it gets no such timer. There, the timer would only run all day while the page
+ * watches for changes, because a watch always has a request pending.
  */
 const IS_PAGE = "document" in globalThis && !("process" in globalThis);
 

@@ -11,8 +11,8 @@ import { nextTurn } from "#platform";
 import type { ItemKey } from "../key.js";
 
 /**
- * What one request reads, which is compared with what a live query watches. A list of a whole bucket has no `key`, and
- * a range query has no `sort`.
+ * What one request of a live query's function reads. The query warns if it does not watch that data. A list of a whole
+ * bucket has no `key`, and a range query has no `sort`.
  */
 export type Read = { readonly bucket: string } & Partial<ItemKey>;
 
@@ -20,7 +20,7 @@ export type Read = { readonly bucket: string } & Partial<ItemKey>;
  * A live query runs a function of the program again after each change, and warns if that reads data which it does not
  * watch. After an event loop task has resumed such a function, reads are attributed to that function for this many
  * successive microtasks. There is no event for the end of a task's microtasks, so they are counted. This many are
- * enough to list a few hundred items.
+ * enough to list a few hundred items. Reads that start after that go unnoticed, and so cause no warning.
  */
 const MICROTASKS_MAX = 4_000;
 
@@ -33,8 +33,9 @@ let current: Run | undefined;
 class Run {
   isOver = false;
   /**
-   * One function for each finished request, which hands its result to the live query's function. They are called
-   * together, in the next event loop task that is attributed to that function.
+   * One callback for each finished request whose result the live query's function has not received yet. The callbacks
+   * deliver those results together, in an event loop task of their own, so that the reads which follow can be
+   * attributed to the query's function.
    */
   readonly due: (() => void)[] = [];
 

@@ -66,8 +66,8 @@ export interface Leader {
  */
 export interface Requests {
   /**
-   * Whatever affects the requests, such as the transport and the quorums. Queued updates of a key share a read and a
-   * write only if these lists have identical elements.
+   * The settings that affect this update's read and write, such as the transport and the quorums. Queued updates of a
+   * key share a read and a write only if their `sharing` lists have identical elements.
    */
   readonly sharing: readonly unknown[];
   /**
@@ -118,7 +118,8 @@ export interface Base {
   readonly admits?: ((update: Caller, isFirst: boolean) => boolean) | undefined;
   /**
    * Writes the result of the updates.
-   * @throws ConditionFailedError if the key has changed since it was read; then nothing was written.
+   * @throws ConditionFailedError if the write is conditional, as for a document or a strongly consistent key, and the
+   * key has changed since it was read. Then nothing was written.
    */
   write(held: Changed, options: Writing, deadline: Deadline): Promise<Committed>;
 }
@@ -144,13 +145,14 @@ export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
   /**
    * The key's state after this write. If a batch of updates was written early, because the next update's function is
-   * waiting for I/O, that update can continue from this state without a new read. If this field is missing, that update
-   * runs again after the next read.
+   * waiting for I/O, that update can continue from this state without a new read. If this field is missing, or its
+   * value differs from the written one because of a concurrent write, that update runs again after the next read.
    */
   readonly next?: Base;
   /**
    * Builds the result for one of the updates that were combined into this write. `value` is that update's new value,
-   * and `own` is the same in stored form. For the last update, `own` is `written`.
+   * and `own` is the same in stored form. For the last update that has not failed, `own` is `written`. `of` is the
+   * update itself.
    */
   resultOf(value: unknown, own: Held, trace: WriteResult["trace"], of: Caller): unknown;
 }

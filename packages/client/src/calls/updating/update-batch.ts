@@ -25,7 +25,8 @@ export class UpdateBatch {
    * `base` has the value from which the updates start. `isImmediate` says whether the write will directly follow the
    * read of that value: with no other write in between, and without an update's function having waited for I/O or a
    * timer. The program then cannot have learned of a newer write since the read. A document's write carries this flag,
-   * which lets the owner skip reading the other replicas again. Other kinds of keys ignore it.
+   * which lets the owner skip reading the other replicas again if it still remembers serving that read. Other kinds of
+   * keys ignore it.
    */
   constructor(
     readonly base: Base,
@@ -63,7 +64,8 @@ export class UpdateBatch {
   /**
    * Writes the batch's final value, and resolves or rejects each of its updates. Returns undefined if the batch is
    * empty.
-   * @throws ConditionFailedError if the key has changed since it was read.
+   * @throws ConditionFailedError if the write is conditional, as for a document or a strongly consistent key, and the
+   * key has changed since it was read.
    */
   async write(): Promise<Committed | undefined> {
     const { base, isImmediate } = this;

@@ -49,9 +49,10 @@ export class UpdateLines {
         await round(first, updates);
       } catch (error) {
         // If the read or the write was rejected as invalid, for example as too large, do not fail all updates that
-        // shared it. If the request was sent as a transaction that reserves the key against other writers, the cause
-        // may be a transaction's lower size limit, and the updates are retried without a reservation. Or the cause may
-        // be just one of the updates, and then they are retried one by one.
+        // shared it. This does not apply to updates whose function must not run a second time (`runsOnce`). If the
+        // request was sent as a transaction that reserves the key against other writers, the cause may be a
+        // transaction's lower size limit, and the updates are retried without a reservation. Or the cause may be just
+        // one of the updates, and then they are retried one by one.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {
@@ -117,7 +118,8 @@ async function change(base: Base, updates: Line): Promise<void> {
 /**
  * Handles the failure of a read or write that queued updates share. Updates that were not part of the request stay
  * queued. The others run again if their write was conditional and has failed because another client changed the key
- * first, and otherwise fail with `error`.
+ * first, and otherwise fail with `error`. An update whose function is still running was not part of the request, but
+ * fails too if that function must not run a second time (`runsOnce`).
  */
 function recover(line: Line, error: unknown): void {
   for (const update of line) {

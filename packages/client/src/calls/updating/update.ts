@@ -21,7 +21,8 @@ interface Draft<T> extends Pick<Changed, "bytes" | "contentType" | "initial"> {
 /**
  * The outcome of one run of an update's function: a new value, or an error. Even an error may be provisional. If the
  * function was given the result of an earlier update that is not written yet, the error is reported only once that
- * write has succeeded. If the write conflicts, the function runs again on the newer value.
+ * write has succeeded. If the write conflicts, the function runs again on the newer value. An update whose write is
+ * unconditional (`runsOnce`) reports its error at once.
  */
 export type Tried<T> = Draft<T> | { readonly error: unknown };
 
@@ -65,8 +66,10 @@ export class Update<T, Result = unknown> {
 
   /**
    * Decodes `held`, the key's value, runs the update's function on it, and encodes the result. If the key has no value,
-   * the function gets the option `initial`, or undefined. Each update decodes its own copy, so a function that modifies
-   * its argument does not affect other updates. Errors are returned as `{ error }`, so this never throws or rejects.
+   * the function gets the option `initial`, or undefined, unless `ifExists` makes the update fail. If the schema
+   * rejects `held`, the function gets the value as it is stored (repair.ts). Each update decodes its own copy, so a
+   * function that modifies its argument does not affect other updates. Errors are returned as `{ error }`, so this
+   * never throws or rejects.
    */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
     if (held === undefined && this.options.ifExists === true) return { error: noValueError() };
