@@ -73,7 +73,8 @@ export class KvorumStore extends session.Store {
 
   /**
    * Stores the session's cookie and expiry, and leaves its other data unchanged. express-session calls this at the end
-   * of a request that has changed nothing, or only `cookie.maxAge`.
+   * of a request that has changed nothing, or only `cookie.maxAge`. A session that has expired or was destroyed is not
+   * written again.
    */
   override touch(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
@@ -135,8 +136,8 @@ function hasExpired(data: SessionData): boolean {
 }
 
 /**
- * Returns when the session's cookie expires, or undefined if it has no expiry. A `maxAge` of Infinity makes an invalid
- * date, which counts as no expiry.
+ * Returns when the session's cookie expires, in milliseconds since the epoch, or undefined if it has no expiry. A
+ * `maxAge` of Infinity makes an invalid date, which counts as no expiry.
  */
 function expiryOf({ cookie }: SessionData): number | undefined {
   const ms = cookie?.expires ? new Date(cookie.expires).getTime() : NaN;

@@ -35,7 +35,7 @@ interface KeyvEntry {
 /**
  * A store for Keyv. Use it as `new Keyv(new KeyvKvorum({ client }))`. Each Keyv instance needs a store of its own,
  * because it sets the store's namespace. If several share one, the store rejects the calls whose namespace it cannot
- * determine.
+ * determine, except that `iterator` only warns.
  *
  * Keyv 5 and 6 call the same methods with different meanings, and a project may have both. The store detects the
  * version by the property that Keyv reads when it is given the store: Keyv 5 reads `opts`, and Keyv 6 reads
@@ -154,7 +154,10 @@ export class KeyvKvorum extends EventEmitter {
     return this.#version === 6 ? had : had.every(Boolean);
   }
 
-  /** Deletes the keys of the namespace. */
+  /**
+   * Deletes the keys of the namespace, or all keys of the bucket if Keyv has no namespace.
+   * @throws ValidationError if Keyv instances with different namespaces share this store.
+   */
   async clear(): Promise<void> {
     if (this.#shared.size > 1) throw this.#refusals.of("KVORUM_KEYV_SHARED");
     await this.#store.deleteAll(keysIn(this.#entries(this.namespace)));

@@ -83,7 +83,8 @@ export class Rebaser<T> {
   /**
    * Merges the user's unsaved changes into the given stored state, and returns the editor's new starting point (`base`)
    * and value. Undefined if the changes cannot be merged, and must keep their old starting point. Saving them from
-   * there then creates the conflict in the cluster, or reports the invalid value.
+   * there then creates the conflict in the cluster, or reports the invalid value. Changes that were made for another
+   * cluster are moved only after the program has chosen to save them anyway (`mayRevive`).
    */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Moved<T> | undefined> {
     const { base, bases, state, isUnsaved } = this.draft;
@@ -97,16 +98,17 @@ export class Rebaser<T> {
     if (next.branch.bytes === undefined)
       return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     if (isSame(base, next)) return own;
-    // The changes cannot be merged here in two cases. The user has created the document in a bucket without the option
-    // `initial`, so that there is no common ancestor. Or changes from the offline store were made with another schema,
-    // and are missing from the editor's value (`hidden`).
+    // Do not try to merge in two cases. If the user has created the document in a bucket without the option `initial`,
+    // there is no common ancestor. And if restored changes were made with another schema (`hidden`), the editor's value
+    // does not contain them, so a merge of that value would leave them out.
     if (base.shown === undefined || bases.hidden !== undefined) return undefined;
     return bases.merged(base, state.value as T, next).catch(() => undefined);
   }
 
   /**
    * Moves the unsaved changes from `base` onto `next`, which is a state of another cluster. That cluster cannot record
-   * a conflict with versions that it never had, so the user's values win wherever the two conflict.
+   * a conflict with versions that it never had, so the user's values win wherever the two conflict. If they cannot be
+   * merged at all, the user's whole value replaces that of `next`.
    */
   async #transplanted(base: Base, next: Base): Promise<Moved<T>> {
     const { bases, state } = this.draft;

@@ -30,8 +30,8 @@ const CLUSTER_CHANGED = "the changes were made for another cluster, or before th
 
 export class Sender<T> {
   /**
-   * The last save that the cluster has acknowledged. A delete of the document by the same client looks at it, to find
-   * out what a save in flight has written.
+   * The last save that the cluster has acknowledged. If the same client deletes the document while a save is in flight,
+   * the delete learns from this field which version that save has created, so that it can remove that version too.
    */
   lastStored: StoredSave | undefined;
   /** Whether a save has been sent, and is waiting for its response. */
@@ -59,8 +59,9 @@ export class Sender<T> {
   }
 
   /**
-   * Takes the next step toward saving the user's changes: it retries or checks a write that has had no response, or
-   * else sends a new save or delete. `hasFailed` says that the previous call of this method has thrown.
+   * Takes the next step toward saving the user's changes: if an earlier write may have been sent and has had no
+   * response, it decides whether that can safely be sent again. Otherwise it sends a new save or delete. `hasFailed`
+   * says that the previous call of this method has thrown.
    */
   async step(hasFailed: boolean): Promise<void> {
     const { draft } = this;

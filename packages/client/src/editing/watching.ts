@@ -13,7 +13,10 @@ import { Age } from "../base/waits/time.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
 
 export class Watching {
-  /** The error that keeps the watch from delivering changes. Undefined again once a request has succeeded. */
+  /**
+   * The error that keeps the watch from delivering changes. A first failure is retried without setting it, unless the
+   * client is closed. It is undefined again once a request has succeeded.
+   */
   error: Error | undefined;
   /**
    * The time since the watch's last successful request began. It tells an editor how out of date its knowledge of the

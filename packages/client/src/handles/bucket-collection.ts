@@ -54,7 +54,10 @@ export interface Collection<T, Found = Resolved<T>, In = never>
    */
   range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): Listing<Sorted<Resolved<T>> & WithCursor>;
   range(options?: RangeOptions<T>): Listing<Sorted<Found> & WithCursor>;
-  /** Counts the items that `range` would list, without fetching them. */
+  /**
+   * Counts the items that `range` would list, without fetching them. Values that the list would skip as unreadable are
+   * counted too.
+   */
   count(options?: CountOptions<RangeOptions<T>>): Promise<number>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Found>[]>;
   putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;

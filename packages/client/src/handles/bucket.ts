@@ -161,8 +161,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own
    * earlier writes of the key, and nothing that others wrote. If the option `context` is present but `undefined` or
-   * `null`, as after a read that found no value, the write replaces nothing. To change a value that depends on the old
-   * one, use `update`.
+   * `null`, as after a read that found no value, the write replaces nothing. In a last-write-wins bucket (`lww`), the
+   * newest write replaces all others, whatever its context. To change a value that depends on the old one, use
+   * `update`.
    */
   async put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
@@ -202,8 +203,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Reads, writes and deletes many keys. It is not atomic: the result has one outcome for each operation, in their
-   * order, and one that fails does not reject the whole call. Operations on the same key run in their order, and all
-   * others run concurrently.
+   * order, and one that fails does not reject the whole call. Operations on the same key run in their order, and the
+   * others run concurrently, up to 256 at a time.
    */
   async batch<const O extends readonly BatchOperation<T | In>[]>(
     operations: O,
@@ -215,8 +216,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Deletes the versions that `context` covers. Without a context, it deletes those that a quorum read sees now. If the
    * option `context` is present but `undefined` or `null`, as after a read that found no value, it deletes no version.
-   * A value that another client writes concurrently remains. `delete` accepts the options of `put` too, so that you can
-   * pass the same object to both.
+   * A value that another client writes concurrently remains, unless the bucket keeps only the newest write (`lww`).
+   * `delete` accepts the options of `put` too, so that you can pass the same object to both.
    *
    * In an ordered bucket, it deletes one item, and not the key's whole collection. To delete a Yjs document, use
    * `deleteDoc`.
@@ -244,7 +245,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Reads the key, resolves its siblings, calls `change` with the value (undefined if there is none), and writes the
    * result with the context of the read. Updates of the same key by this process run one after the other, and those
-   * that are queued with compatible options share one read and one write.
+   * that are queued with compatible options normally share one read and one write.
    *
    * The value keeps its expiry, unless `ttl` is given. The result has `expires` only if the expiry was kept; after a
    * new `ttl`, the next `get` reports it.
@@ -273,7 +274,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
    * Changes a JSON value in one request, and returns the new value. A replica merges the key's siblings by the bucket's
    * merge rules, and applies the patch once, even if the request is retried. A missing key counts as `{}`. The patch is
    * either `{ set, increment, add, remove }`, or an object with the fields to set. With a schema, the client first
-   * reads the value, and validates the result that the patch would have.
+   * reads the value, and validates the result that the patch would have. If the schema migrates the value or adds
+   * defaults to it, the client stores that form before it sends the patch.
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the
    * value.
    */
@@ -336,8 +338,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Yields the changes of a key, a prefix or the whole bucket, until you leave the loop or `signal` aborts
-   * (docs/guide/watch.md). The watch starts when the loop does, and resumes by itself after any outage. It rejects only
-   * for permanent errors, such as a revoked token or a closed client.
+   * (docs/guide/watch.md). The watch starts when the loop does, and resumes by itself after any outage. It rejects for
+   * permanent errors, such as a revoked token or a closed client, and at its start if its user stays at a node's limit
+   * of watches for a few seconds.
    */
   watch(options: WatchOptions & { readonly resolve: Resolver<T> }): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent<Found>, void>;
@@ -349,7 +352,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Runs a worker of the subscription `name`, until `signal` aborts (docs/guide/subscriptions.md). The workers of one
    * subscription divide the bucket's changes among themselves. The cluster stores how far the workers have got, and
-   * `handler` gets each key's last state, or its delete, at least once.
+   * `handler` gets each changed key's last state, or its delete, at least once.
    * @throws KvorumError `subscription-ended` if no worker has run the subscription for as long as the option `keep`
    * says, and `not-found` if the subscription is deleted.
    */
@@ -379,8 +382,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Runs a live query (docs/guide/browsers.md). It yields the result of `read` at once, and again after each change
-   * that {@link watch} would report with these options, or that happens in a bucket or collection in `also`. A result
-   * that equals the previous one is skipped.
+   * that {@link watch} would report with these options, or that happens in a bucket or collection in `also`. Changes
+   * that arrive while `read` is running cause only one further call together. A result that equals the previous one is
+   * skipped, if both are plain data.
    *
    * During an outage it yields the last result with an `error`, and retries. It does the same for a few other errors
    * that may go away, such as `unauthorized` if the client can get a new token. Any other error ends the loop,
@@ -429,7 +433,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
   }
 
-  /** Lists the keys of this bucket that have several versions, which a person or a program should resolve. */
+  /**
+   * Lists the keys of this bucket that have several concurrent values, which a person or a program should resolve. The
+   * list comes from the nodes that can be reached, and may still have a key that was resolved a moment ago.
+   */
   conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
   }

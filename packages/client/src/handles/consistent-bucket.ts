@@ -137,7 +137,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   /**
    * Reads, writes and deletes many keys. It is not atomic: for that, use a transaction. The result has one outcome for
    * each operation, in their order, and one that fails does not reject the whole call. Operations on the same key run
-   * in their order, and all others run concurrently.
+   * in their order, and the others run concurrently, up to 256 at a time.
    */
   async batch<const O extends readonly ConsistentBatchOperation<T | In>[]>(
     operations: O,
@@ -173,7 +173,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
    * side effects. If `change` throws, the call rejects with that error and writes nothing.
    *
    * The value keeps its expiry, unless `ttl` is given. Updates of the same key that are queued in this client with
-   * compatible options share one read and one write.
+   * compatible options normally share one read and one write.
    */
   update(
     key: Key,
@@ -259,7 +259,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /**
    * Lists the keys like {@link keys}, each with what `get` would return. In an ordered bucket, it lists every item. The
-   * list is not a snapshot: each key is read at a different moment.
+   * list is not a snapshot: each key is read at a different moment. Values that the codec or the schema rejects are
+   * skipped. They are passed to the option `onUnreadable`, or without that option, reported by an error at the end of
+   * the list.
    */
   entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#entries(options));
@@ -290,7 +292,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     yield* findOf<Versioned<T>, Names>(this.registers.sourceFor(each), index, key, each);
   }
 
-  /** Counts the values that {@link find} would list, without fetching them. */
+  /**
+   * Counts the values that {@link find} would list, without fetching them. Values that the list would skip as
+   * unreadable are counted too.
+   */
   count(index: Index, options: CountOptions<ConsistentFindOptions<bigint>> = {}): Promise<number> {
     return this.#count(index, undefined, options);
   }
@@ -337,7 +342,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     );
   }
 
-  /** Runs a worker that gets every committed change, like {@link Bucket.subscribe}. */
+  /**
+   * Runs a worker of the subscription `name`, like {@link Bucket.subscribe}. `handler` gets the latest committed state
+   * of each changed key at least once, and may not see the states in between.
+   */
   subscribe(name: string, handler: ChangeHandler<Versioned<T>>, options: SubscribeOptions = {}): Promise<void> {
     return this.#subscribe(name, handler, options, false);
   }
@@ -363,7 +371,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Runs a live query, like {@link Bucket.live}: it yields the result of `read` at once, and again after each change.
+   * Runs a live query, like {@link Bucket.live}: it yields the result of `read` at once, and calls `read` again after
+   * changes.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return liveOf(this.liveScope(undefined, options), read, options);
@@ -371,9 +380,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /**
    * @internal Tells a live query, which repeats a read after each change, where to watch for changes: in this bucket,
-   * or only among the items under `key`. The query calls `prepare` to make the bucket strongly consistent if it is not
-   * yet. With a `key`, that also makes the bucket ordered, because only an ordered bucket has several items under one
-   * key.
+   * or only among the items under `key`. The query calls `prepare` to make the bucket strongly consistent at the
+   * client's first use of it. With a `key`, that also makes the bucket ordered, because only an ordered bucket has
+   * several items under one key.
    */
   liveScope(key?: string, options?: LiveOptions): LiveScope {
     const isOfItems = key !== undefined;
@@ -427,8 +436,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * The common wrapper of all calls on one key. It copies the key, checks the options, starts the deadline, runs
-   * `work`, and adds the key's name to errors.
+   * The common wrapper of all calls on one key. It copies the key, rejects unknown or invalid options, starts the
+   * deadline, runs `work`, and adds the key's name to errors.
    */
   async #call<O extends CallOptions, R>(
     call: "get" | "put" | "delete" | "update" | "patch" | "touch",

@@ -58,7 +58,8 @@ export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<stri
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. The list shows every
    * write that was acknowledged before the list began, but it is not a snapshot: an item that is written meanwhile may
-   * or may not appear.
+   * or may not appear. Values that the codec or the schema rejects are skipped. They are passed to the option
+   * `onUnreadable`, or without that option, reported by an error at the end of the list.
    */
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
 }
@@ -77,9 +78,15 @@ export interface ConsistentCollection<T, In = never, Index extends string = stri
    * collection's key.
    */
   find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
-  /** Counts the items that `range` would list, without fetching them. */
+  /**
+   * Counts the items that `range` would list, without fetching them. Values that the list would skip as unreadable are
+   * counted too.
+   */
   count(options?: CountOptions<ConsistentRangeOptions>): Promise<number>;
-  /** Counts the items that `find` would list. */
+  /**
+   * Counts the items that `find` would list, without fetching them. Values that the list would skip as unreadable are
+   * counted too.
+   */
   count(index: Index, options?: CountOptions<ConsistentFindOptions<bigint>>): Promise<number>;
   getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
   putMany(

@@ -71,7 +71,8 @@ export interface DocumentCollection<
   readonly key: string;
   /**
    * Lists documents in the order of their sort keys' UTF-8 bytes. The list is not a snapshot: a document that is
-   * written meanwhile may or may not appear.
+   * written meanwhile may or may not appear. Values that are not JSON, or that the schema rejects, are skipped. They
+   * are passed to the option `onUnreadable`, or without that option, reported by an error at the end of the list.
    */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /**
@@ -85,9 +86,15 @@ export interface DocumentCollection<
    * changes show in the editor at once, are saved in the background, and are merged with those of others.
    */
   editAll(options?: EditorOptions): ListEditor<T>;
-  /** Counts the items that `range` would list, without fetching them. */
+  /**
+   * Counts the items that `range` would list, without fetching them. Values that the list would skip as unreadable are
+   * counted too.
+   */
   count(options?: CountOptions<RangeOptions<T>>): Promise<number>;
-  /** Counts the items that `find` would list. */
+  /**
+   * Counts the items that `find` would list, without fetching them. Values that the list would skip as unreadable are
+   * counted too.
+   */
   count(index: Index, options?: CountOptions<FindOptions<bigint>>): Promise<number>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(

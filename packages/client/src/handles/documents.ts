@@ -138,8 +138,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   ): Promise<Document<T>>;
   /**
    * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the
-   * `initial` of `kv.documents`, or else undefined. If another write came first, `change` is called again, so it should
-   * have no side effects.
+   * `initial` of `kv.documents`, or else undefined. If the replica that takes the write has received another write
+   * since the read, `change` is called again, so it should have no side effects.
    */
   update(
     key: Key,
@@ -168,8 +168,9 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    * context), the put is instead a *save*: an edit of the value that was read. Only the differences are applied, and
    * the changes of others stay. A save keeps the expiry, unless the call or `kv.documents` has a `ttl`.
    *
-   * Each read can be the starting point of only one save. That save takes effect once, even if you send it again. To
-   * save a further edit of `value`, pass the result as the next `base`.
+   * Each read can be the starting point of only one save, unless the puts have an `idempotencyKey` of their own. That
+   * save takes effect once, even if you send it again. To save a further edit of `value`, pass the result as the next
+   * `base`.
    * @throws ValidationError `context-used` if a different save has come from the same read.
    */
   put(key: Key, value: T | In, options: SaveOptions = NO_OPTIONS): Promise<Written> {
@@ -191,7 +192,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    * already returns at that path. `undefined` removes what is at the path. Conflicts at other paths stay open.
    *
    * If a delete conflicts with a concurrent change, that conflict is at the path `""`, which stands for the whole
-   * document. `{ "": undefined }` then deletes the document, and the result is undefined.
+   * document. `{ "": undefined }` then deletes the document, and the result is undefined unless a later write has
+   * survived the delete.
    * @throws ValidationError if a path has no conflict.
    */
   decide(key: Key, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
@@ -201,8 +203,9 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Deletes the versions that `context` covers, or without a context those that a quorum read finds now. A concurrent
-   * write survives the delete.
+   * Deletes the versions that the read in the option `base` or `context` has seen, or without those options the
+   * versions that a quorum read finds now. A concurrent write of another client survives the delete, unless the bucket
+   * keeps only the newest write (`lww`).
    */
   delete(key: Key, options: DeleteOptions | SaveOptions = NO_OPTIONS): Promise<Written> {
     return this.#call("delete", key, options as SaveOptions, async ({ steps, key }, each) => {
@@ -252,7 +255,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   /**
    * Reads, writes and deletes many keys. Each operation succeeds or fails on its own. Operations on the same key run in
-   * order, and all others concurrently.
+   * order, and the others concurrently, up to 256 at a time.
    */
   async batch<const O extends readonly (BatchOperation<T | In> & BaseOption)[]>(
     operations: O,
@@ -292,14 +295,18 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return listing(this.#find(index, undefined, options));
   }
 
-  /** Counts the documents that {@link find} would list, without fetching them. */
+  /**
+   * Counts the documents that {@link find} would list, without fetching them. Values that the list would skip as
+   * unreadable are counted too.
+   */
   count(index: Index, options: CountOptions<FindOptions<bigint>> = {}): Promise<number> {
     return this.#count(index, undefined, options);
   }
 
   /**
    * Lists the documents that have conflicts, in no particular order. It has to read each key that has concurrent
-   * versions, because only their merge shows whether a conflict remains.
+   * versions, because only their merge shows whether a conflict remains. Only the nodes that can be reached report such
+   * keys.
    */
   async *conflicts(options: ListOptions & UnreadableOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
     checkOptions(taken("conflicts", options));

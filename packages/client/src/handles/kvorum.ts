@@ -110,7 +110,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   readonly #transport: Transport;
   /**
    * Configures an eventually consistent bucket as ordered, so that it supports sort keys and range queries. That
-   * happens at the bucket's first use, if it was opened with the option `ordered`.
+   * happens at the bucket's first use, if it was opened with the option `ordered`. If the bucket already has unordered
+   * keys, or the token may not configure it, it stays unordered.
    */
   readonly #orders: OrderedKinds;
   readonly #declarations: Declarations;
@@ -249,10 +250,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns the transport for one bucket object. Its requests first make sure that the bucket has the merge rules and
-   * indexes that the options declare, and is ordered if they say so. For a strongly consistent bucket (`consistent`),
-   * the transport leaves out that last step, because the bucket's calls make it consistent and ordered together
-   * (`ConsistentKinds`).
+   * Returns the transport for one bucket object. At its first use, it tries to add the merge rules and indexes that the
+   * options declare and the bucket lacks, and to make the bucket ordered if the options say so. For a strongly
+   * consistent bucket (`consistent`), the transport leaves out that last step, because the bucket's calls make it
+   * consistent and ordered together (`ConsistentKinds`).
    */
   #transportFor(
     name: string,
@@ -292,7 +293,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Runs `work` as a serializable transaction, and resolves with its result (docs/guide/consistency.md). All its writes
-   * take effect atomically, or none does. If another client changes a key that `work` has read, `work` runs again, so
+   * take effect atomically, or none does. If another write changes a key that `work` has read, `work` may run again, so
    * it must have no side effects. If it throws, nothing is written.
    */
   async transaction<R>(work: (tx: Transaction) => R | Promise<R>, options: TransactionOptions = {}): Promise<R> {
@@ -303,7 +304,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /**
    * Waits until the lock is free, and acquires it. The client renews the lock until you release it, as in
    * `await using lock = await kv.lock("report")`. A holder can lose the lock at any moment, so protect critical writes
-   * with the lock's fencing `token`.
+   * with the lock's fencing `token`. An outage makes the call reject if its first attempt fails, but does not end a
+   * wait that has already found the lock taken.
    * @throws TimeoutError if another holder still has the lock after `timeout`, or the cluster has not responded by
    * then.
    */
@@ -339,9 +341,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns a client of the same cluster whose reads include everything that this returned client has read or written
-   * before, whichever nodes respond (read your writes and monotonic reads; Terry et al. 1994). docs/guide/quorums.md
-   * describes the cost.
+   * Returns a client of the same cluster that reads its own writes, and never reads an older state of a key than it has
+   * read before, whichever nodes respond (Terry et al. 1994). That holds for reads of the 10,000 keys that it has used
+   * most recently, but not for lists, queries or watches. A read fails with `session-not-met` if no replica has such a
+   * state in time. docs/guide/quorums.md describes the cost.
    */
   session(): Kvorum<Resolving> {
     return new Kvorum(
@@ -355,7 +358,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     );
   }
 
-  /** Lists the keys of all buckets that have several versions, which a person or a program should resolve. */
+  /**
+   * Lists the keys of all buckets that have several concurrent values, which a person or a program should resolve. The
+   * list comes from the nodes that can be reached, and may still have a key that was resolved a moment ago.
+   */
   conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, undefined, { timeout: this.#defaults.timeout, ...options });
   }
@@ -394,9 +400,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and the data that
-   * the conflict inbox, where people resolve conflicts by hand, keeps so that they can undo a resolution in this
-   * bucket. This can't be undone. The name can be used again at once, with the default settings.
+   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and the data for
+   * undoing resolutions of its conflicts in the conflict inbox (the tool for resolving conflicts by hand). This can't
+   * be undone. The name can be used again at once, with the default settings.
    */
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("deleteBucket", options));
@@ -429,9 +435,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * @internal Records that the bucket holds Yjs documents. From now on, deleting one of its keys with `delete` may give
-   * a warning that points to `deleteDoc`, because a Yjs document consists of several items, and `delete` removes only
-   * one.
+   * @internal Records that the bucket holds Yjs documents. The client's first `delete` without a sort key in that
+   * bucket then gives a warning that points to `deleteDoc`, because a Yjs document consists of several items, and
+   * `delete` removes only one.
    */
   noteYjsBucket(bucket: string): void {
     this.#transport.state.yjsBuckets.note(bucket);
@@ -444,6 +450,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    *
    * If an editor or provider cannot save in one more attempt, the client is still closed, but this call rejects, unless
    * the changes are kept on the device (option `offline`).
+   *
+   * On a client that `session()` has returned, this call does nothing.
    */
   close(): Promise<void> {
     const transport = this.#transport;

@@ -46,13 +46,13 @@ export class Device {
   readonly #shared: SharedStore;
   readonly #rewrites = new Set<() => void>();
   /**
-   * Set once another client, such as another tab, has erased this user's data. This client then stores nothing any
-   * more.
+   * Set once another client, such as another tab, has begun to erase this user's data. This client then writes no more
+   * of that data to the offline store.
    */
   #isSignedOut = false;
   /**
-   * When this client's last write to the offline store ended (`Date.now()`). `signOut` compares it with the start of
-   * another client's erase, which may have missed later writes.
+   * When this client's last write to the offline store ended (`Date.now()`). If that is not before another client began
+   * to erase the user's data, the erase may have missed the write, so `signOut` removes the data again.
    */
   #wroteAtMs = 0;
   readonly #users: UserStores | undefined;
@@ -172,8 +172,9 @@ export class Device {
   }
 
   /**
-   * False in a page without the browser's Web Locks API, such as one that was not loaded over HTTPS. Every call on the
-   * offline store fails there, because two tabs could otherwise send the same change.
+   * False in a page that lacks the browser's Web Locks API because it is not a secure context: it was loaded neither
+   * over HTTPS nor from localhost. Every call on the offline store fails there, because two tabs could otherwise send
+   * the same change.
    */
   get isUsable(): boolean {
     return this.#shared.locks !== undefined;
@@ -181,7 +182,7 @@ export class Device {
 
   /**
    * The locks that let only one tab at a time send an entry of unsent changes.
-   * @throws KvorumError in a page without the browser's Web Locks API.
+   * @throws KvorumError in a page that is not a secure context, and so lacks the browser's Web Locks API.
    */
   get locks(): Locks {
     return this.#shared.locks ?? refuse(new Error(NO_LOCKS));
@@ -191,7 +192,7 @@ export class Device {
    * Returns the offline store's *trust key*, and creates one if there is none. That is the key of a marker entry, which
    * each entry of unsent changes names. If rewriting such an entry fails, the marker is deleted, which works even in a
    * full store. The entries that name it then count as possibly out of date, so that after a reload their changes are
-   * not sent again without a check (keeper.ts).
+   * sent only if the document has had no write since, or if applying them twice is harmless (keeper.ts).
    */
   trust(): Promise<string> {
     const found = async (): Promise<string> => {
@@ -247,7 +248,8 @@ export class Device {
   async erase(): Promise<void> {
     const atMs = Date.now();
     this.generation++;
-    // A page without the browser's Web Locks API cannot use the offline store, so it has nothing to erase.
+    // A page that is not a secure context has no Web Locks and cannot use the offline store, so it has nothing to
+    // erase.
     if (!this.isUsable) return;
     await this.#shared.tell({ kind: "erasing", part: await this.#part(), atMs }, this.#hear);
     await this.settled();

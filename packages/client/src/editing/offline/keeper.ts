@@ -125,7 +125,8 @@ export class Keeper implements RecordEditor {
 
   /**
    * Writes the editor's unsaved changes to the offline store, or removes its entry if there are none. Resolves when
-   * that has succeeded or failed. All calls that are made while one write is running share the next write.
+   * that has succeeded or failed. All calls that are made while one write is running share the next write. Nothing is
+   * written once the user's data has been erased, or the changes have been handed to another editor.
    */
   keep(): Promise<void> {
     const write = (): Promise<void> => {

@@ -15,11 +15,14 @@ import { ValidationError } from "../../base/errors.js";
  * effect.
  */
 export interface Offline {
-  /** Counts the documents that have unsent changes on this device, in any tab. */
+  /**
+   * Counts the documents that have unsent changes on this device, in any tab. Changes that another tab has failed to
+   * store on the device are not counted.
+   */
   unsaved(): Promise<number>;
   /**
-   * Lists the documents that have unsent changes on this device, each with the user's value and the reason why it is
-   * not saved.
+   * Lists the documents that have unsent changes on this device, each with the user's value and, if it is known, the
+   * error that keeps it from being saved.
    */
   pending(): Promise<PendingChange[]>;
   /**
@@ -55,7 +58,8 @@ export class LocalData {
   /**
    * Opens the offline store, which the client's editors use from now on. With `tokens`, they see only the data of the
    * user whom the client's token names.
-   * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB.
+   * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB and is neither a web page
+   * nor a web worker.
    */
   static async open(option: string | OfflineStore, transport: Transport, tokens?: Tokens): Promise<LocalData> {
     const local = new LocalData(option, transport, tokens);
@@ -73,8 +77,8 @@ export class LocalData {
 
   /**
    * Call it when a watch gets a response from the cluster. From time to time, this searches the offline store for
-   * unsent changes that closed tabs have left, and sends them. `isBack` says that the response ends an outage, and
-   * makes that search run at once.
+   * unsent changes that closed tabs have left in the buckets that the program has opened, and sends them. `isBack` says
+   * that the response ends an outage, and makes that search run at once.
    */
   noteReached(isBack: boolean): void {
     this.device.noteReached();
@@ -102,7 +106,10 @@ export class LocalData {
     await this.outbox.clear();
   }
 
-  /** Finishes the work on the offline store, and releases its locks. Call it after the client's transport is closed. */
+  /**
+   * Waits for the running reads and writes of the offline store, and releases this client's locks on unsent changes,
+   * which stay in the store. Call it after the client's transport is closed.
+   */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
   }

@@ -1,7 +1,8 @@
 /**
  * Manages the entries of unsent changes in the offline store (*records*, in this folder) whose locks this client holds.
  * It takes over (*adopts*) the records that closed tabs and earlier runs have left. Each record goes to an editor that
- * shows its document, or else to a background editor, which only sends it (I1641, I1642).
+ * shows its document, or else to a background editor, which only sends it (I1641, I1642). A record stays in the store
+ * unsent if it cannot be read, or until the program opens its bucket.
  */
 import { randomUUID, warn } from "#platform";
 import { KvorumError } from "../../base/errors.js";
@@ -124,8 +125,8 @@ export class Outbox {
   }
 
   /**
-   * From now on, passes each of this bucket's entries of unsent changes that no editor has taken over to `deliver`,
-   * which sends the changes in the background.
+   * From now on, passes each of this bucket's readable entries of unsent changes that no editor has taken over to
+   * `deliver`, which sends the changes in the background.
    */
   deliverWith(bucket: string, deliver: (owned: Owned) => void): void {
     const isNew = !this.#deliverers.has(bucket);
@@ -148,7 +149,7 @@ export class Outbox {
    * Finds the entries of unsent changes for an editor that is opening, and passes them to `use`. `names` are the
    * bucket, the key and, for a single document, its sort key. Entries that an open editor has, or that another tab
    * keeps locked, are left out. An editor of this client that is closed but still sending hands its entry over. Any
-   * entry for which `use` starts no editor is sent in the background.
+   * readable entry for which `use` starts no editor is sent in the background.
    * @throws KvorumError if the store fails.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
@@ -237,7 +238,7 @@ export class Outbox {
     this.#letGo(owned);
   }
 
-  /** Counts the documents that have unsent changes, in all tabs. */
+  /** Counts the documents that have unsent changes in this client, or that other clients have in the offline store. */
   async count(): Promise<number> {
     await this.device.settled();
     const stored = this.device.isUsable ? await this.device.keys(UNSENT_KEYS) : [];
@@ -306,8 +307,9 @@ export class Outbox {
 
   /**
    * Takes over an entry of unsent changes whose lock another tab has just released. But if the cluster is unreachable
-   * and no editor is opening, this client could neither send nor show the changes, so it releases the lock again. The
-   * other tab may be reloading, and would otherwise come back without its user's changes.
+   * and neither an opening editor nor a `discard` is waiting for entries, this client could neither send nor show the
+   * changes, so it releases the lock again. The other tab may be reloading, and would otherwise come back without its
+   * user's changes.
    */
   async #adoptLate(key: string, release: Release): Promise<void> {
     if (!this.isCutOff || this.#takers > 0) return this.device.track(this.#adopt(key, release));
@@ -317,7 +319,8 @@ export class Outbox {
 
   /**
    * Reads an entry of unsent changes whose lock this client has just taken, and adds it to `#owned`. It is read only
-   * now, because the previous holder may have changed it, or saved and removed it.
+   * now, because the previous holder may have changed it, or saved and removed it. The lock is released again if the
+   * entry is gone, the read fails, the user's data was erased, or the client is closed.
    */
   async #adopt(key: string, release: Release): Promise<void> {
     const { device } = this;

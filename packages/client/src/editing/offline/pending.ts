@@ -5,7 +5,7 @@ import { ANY_JSON, type KeptValue } from "../editor-bases.js";
 import type { Device } from "./device.js";
 import { documentOf, keyOf, UNSENT_KEYS, UnreadableRecord, unreadableError } from "./records.js";
 
-/** A document with changes that the cluster does not have. */
+/** A document with changes that the cluster has not acknowledged. */
 export interface PendingChange {
   /**
    * The document's bucket and key. Both are empty if the stored changes cannot be read. For changes that release 0.6
@@ -16,11 +16,14 @@ export interface PendingChange {
   /** The sort key, if the document is an item of a collection. */
   readonly sort: string | undefined;
   /**
-   * The document with the user's changes, as it would be stored. Undefined if the user has deleted it, or if the
-   * changes cannot be read.
+   * The document with the user's changes, as it would be stored. Undefined if the user has deleted it, if the changes
+   * cannot be read, or if the editor's value cannot be encoded as JSON.
    */
   readonly value: unknown;
-  /** Why the changes are not saved, if an attempt has failed. */
+  /**
+   * Why the changes are not saved, if an attempt has failed or they cannot be read. For the changes of another tab, a
+   * temporary error such as an outage is not shown.
+   */
   readonly error: (Error & { readonly code?: KvorumError["code"] }) | undefined;
 }
 

@@ -83,8 +83,9 @@ export interface Unsent extends Owner, KeptValue {
   readonly refusal?: { readonly code: KvorumError["code"]; readonly message: string } | undefined;
   /**
    * A save that may have been sent, and has had no response. `sentAtMs` is the time (`Date.now()`) of its first
-   * attempt, or of the last check that a retry is safe. It tells whether the cluster still remembers the idempotency
-   * key. `isAll` says that it includes all changes of this entry.
+   * attempt, or the time when the editor last concluded from a read of the document that a retry is safe. The time
+   * since then tells whether the cluster still remembers the idempotency key. `isAll` says that the save includes all
+   * changes of this entry.
    */
   readonly pending?:
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
@@ -94,7 +95,8 @@ export interface Unsent extends Owner, KeptValue {
   /**
    * The key of a marker in the offline store (the trust key), which is deleted if a later write of these changes fails.
    * While the marker exists, this entry is up to date: no save was sent that it does not mention (keeper.ts). The key
-   * is empty if the entry's changes were restored from a possibly outdated entry, and have not been checked since.
+   * is empty if the entry's changes were restored from a possibly outdated entry, and the editor has not yet found out
+   * whether it is safe to send them.
    */
   readonly trust: string;
 }

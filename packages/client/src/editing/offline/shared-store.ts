@@ -37,8 +37,9 @@ const byStore = new WeakMap<OfflineStore, SharedStore>();
 export class SharedStore {
   readonly store: OwnStore;
   /**
-   * The locks that let only one client at a time send an entry of unsent changes. Undefined in a page that has no Web
-   * Locks.
+   * The locks that let only one client at a time send an entry of unsent changes. They are the browser's Web Locks if a
+   * page has them, and otherwise cover only the clients of this process. Undefined in a page that lacks Web Locks
+   * because it is not a secure context.
    */
   readonly locks: Locks | undefined;
   readonly callsMax: number;
@@ -57,7 +58,10 @@ export class SharedStore {
     this.store[ON_CLEARED]?.(() => void this.#tellHere({ kind: "cleared" }));
   }
 
-  /** @throws ValidationError if the option is a database name, and the runtime has no IndexedDB. */
+  /**
+   * @throws ValidationError if the option is a database name, and the runtime has no IndexedDB and is neither a web
+   * page nor a web worker.
+   */
   static of(option: string | OfflineStore): SharedStore {
     const isPage = "document" in globalThis || "WorkerGlobalScope" in globalThis;
     if (typeof option === "string" && !isPage && !("indexedDB" in globalThis))

@@ -46,7 +46,8 @@ export class UserStores {
 
   /**
    * The part of the offline store that belongs to the client's user. It is chosen once, which may have to wait for the
-   * client's first token. Before that, a client whose user is signed out gets a store that is always empty.
+   * client's first token. If the program's token function has returned an empty token and none has named a user yet,
+   * nobody is signed in. The choice is then put off, and this returns a store that is always empty.
    */
   async own(): Promise<OwnStore> {
     const { tokens } = this;

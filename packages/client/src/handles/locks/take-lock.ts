@@ -43,7 +43,7 @@ export const LOCK_GRACE_MS = 250;
  * the lock that has had no response is reported in either case, since it may have acquired the lock.
  */
 const OBSTACLE_FRESH_MS = 1_000;
-/** The longest delay that `setTimeout` supports. A timer with a longer one fires at once. */
+/** The longest delay, in milliseconds, that `setTimeout` supports. A timer with a longer one fires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
@@ -95,7 +95,9 @@ export async function tryLock(
   }
 }
 
-/** The wait for a lock has timed out, and another holder had the lock at the last attempt. */
+/**
+ * The wait for a lock has timed out, and at the last attempt another holder had the lock, or another waiter went first.
+ */
 export class LockHeldError extends TimeoutError {
   constructor(timeoutMs: number) {
     super(`another holder still had the lock after ${timeoutMs} ms`, timeoutMs);

@@ -1,8 +1,8 @@
 /**
- * Gives a lock to the waiting programs in the order of their arrival. Without this, a holder that releases the lock and
- * acquires it again at once would always beat the waiters, which poll. So waiters enter their IDs in a second key, the
- * lock's *queue*, and leave a free lock to the first in the queue. Mutual exclusion does not depend on the queue, so
- * errors of its requests are ignored.
+ * Gives a lock to the waiting programs, normally in the order of their arrival. Without this, a holder that releases
+ * the lock and acquires it again at once would always beat the waiters, which poll. So waiters enter their IDs in a
+ * second key, the lock's *queue*, and leave a free lock to the first in the queue. Mutual exclusion does not depend on
+ * the queue, so errors of its requests are ignored.
  */
 import { hashOfText } from "../../base/primitives.js";
 import { timeOutAfter } from "../../base/waits/time.js";
@@ -17,8 +17,8 @@ const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
 /**
  * A waiter's pause between two polls of a lock includes this fraction of the time that the waiters ahead of it are
- * expected to take, so that waiters far back in the queue poll less often. Once the waiter has joined the lock's queue,
- * the pause also includes the fraction `STILL_SHARE` of the time since the head of the queue last changed.
+ * expected to take, so that waiters far back in the queue poll less often. The pause also includes the time since the
+ * head of the queue last changed: all of it until the waiter has joined the queue, and then the fraction `STILL_SHARE`.
  */
 const EXPECTED_SHARE = 0.35;
 const STILL_SHARE = 0.2;
@@ -106,9 +106,10 @@ export class Waiter {
   }
 
   /**
-   * Polls the lock and its queue of waiters, and joins the queue if this waiter has to wait. Returns `"promised"` if
-   * another waiter goes first, the lock's value if the lock was read and is held, and undefined if this waiter may try
-   * to acquire the lock. To spare the lock's replicas, it does not read the lock while the queue ahead is advancing.
+   * Polls the lock and its queue of waiters. Returns `"promised"` if another waiter goes first, the lock's value if the
+   * lock was read and is held, and undefined if this waiter may try to acquire the lock. A waiter that has to wait
+   * joins the queue, but an empty queue only after `SHORT_WAIT_MS`. To spare the lock's replicas, it does not read the
+   * lock while the queue ahead is advancing. The last attempt before the deadline ignores the queue.
    */
   async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
     const read = this.#ask(() => this.locks.get(this.#key, signal));
@@ -129,7 +130,8 @@ export class Waiter {
     if (this.#isLastTry) return found;
     if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
     // The lock is free, and this waiter may try to acquire it. If it has tried before, it has lost a race, so it joins
-    // the queue. Otherwise it might always find the lock free, never queue, and always lose the race to acquire it.
+    // the queue. Otherwise it might always find the lock free, never queue, and always lose the race to acquire it. As
+    // always, it joins an empty queue only after `SHORT_WAIT_MS`.
     if (this.#hasTried) this.#join();
     this.#hasTried = true;
     return undefined;
@@ -140,7 +142,8 @@ export class Waiter {
    * overtaken, if they seem dead because they have left the lock free for too long; any that are alive join again. A
    * waiter with a short timeout has not watched them for long enough to know, and assumes that they are dead if it has
    * never seen the lock held or the queue advance. Otherwise the dead entries would stay, and every call with a short
-   * timeout would wait for them in vain. Never rejects.
+   * timeout would wait for them in vain. It removes nothing if this waiter has never joined the queue, and never
+   * rejects.
    */
   leave(): Promise<void> {
     const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
@@ -149,7 +152,7 @@ export class Waiter {
 
   /**
    * Removes this waiter from the queue after it has failed to acquire the lock. The program may exit right afterwards,
-   * so this waits briefly for the removal, until `lastMs` at the latest.
+   * so this waits briefly for the removal, until `lastMs` (a value of `performance.now()`) at the latest.
    */
   giveUp(lastMs: number): Promise<void> {
     return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.#remove([this.#id]));

@@ -1,6 +1,6 @@
 /**
- * Sends the reads of a transaction. Reads in a bucket that has been deleted find no value, and do not create the bucket
- * again (I552).
+ * Sends the reads of a transaction. If a bucket has been deleted since this client first used it, reads in it find no
+ * value, and do not create the bucket again (I552).
  */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import { isOtherKind } from "../../transports/kinds.js";

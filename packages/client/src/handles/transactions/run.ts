@@ -32,7 +32,8 @@ type Found = Names & OperationResult;
 
 /**
  * The properties that a value which a transaction puts inherits from the value that it replaces, if the transaction has
- * read or written that one. A `ttl` or `expires` in the put overrides the expiry.
+ * read or written that one. A `ttl` or `expires` in the put overrides the expiry, and the content type is inherited
+ * only if the codec can write it.
  */
 interface Kept {
   readonly contentType: string;
@@ -51,14 +52,14 @@ export interface RunOptions {
   readonly send: Send;
   /**
    * A transaction makes each bucket strongly consistent at its first use. These are the names of the buckets that it
-   * must then also make ordered, for example because its function uses a sort key in them. The `Run` adds to this set
-   * as the function uses buckets.
+   * must then also make ordered, because they were opened with the option `ordered`, or because its function uses a
+   * sort key in them. The `Run` adds to this set as the function uses buckets.
    */
   readonly ordered: Set<string>;
   /**
    * The index declarations (the option `indexes`) of the buckets that the function has used. The `Run`, which is one
-   * execution of the transaction's function, adds to this set, and the transaction's requests first wait until the
-   * client has checked that the cluster has those indexes.
+   * execution of the transaction's function, adds to this set. If the transaction is the first use of such a bucket,
+   * its request waits until the client has tried to add the declared indexes that the bucket lacks.
    */
   readonly declarations: Set<Declaration>;
 }
@@ -95,7 +96,8 @@ export class Run implements Transaction {
   readonly #writes = new Map<string, Promise<Operation>>();
   /**
    * The content type and expiry from the last write of each key by the transaction's function. A further put of the key
-   * inherits them, unless it sets an expiry itself. The entry is undefined after a delete.
+   * inherits the expiry unless it sets one itself, and the content type if its codec can write that type. The entry is
+   * undefined after a delete.
    */
   readonly #given = new Map<string, Kept | undefined>();
   /**
@@ -105,20 +107,21 @@ export class Run implements Transaction {
   readonly #sources = new Map<string, Source>();
   /**
    * The keys that were read in advance (`preload`), because the previous, failed run of the transaction's function read
-   * them. An entry is copied to `#reads`, the reads that the commit checks, only when the function asks for its key.
-   * The map is cleared before a further request reads a later snapshot.
+   * them. An entry is copied to `#reads`, the keys that must be unchanged for the commit to succeed, only when the
+   * function asks for its key. The map is cleared before a further request reads a later snapshot.
    */
   readonly #spare = new Map<string, Found>();
   /**
    * Each key that the transaction's function has asked to read from the cluster, except those whose read failed for
-   * another reason than a concurrent change. If the function must run again, `preload` reads them all in one request.
+   * another reason than a concurrent change. If the function must run again, `preload` reads them all in one request,
+   * unless their values are too large for that.
    */
   readonly #asked = new Map<string, Names>();
   /** The keys for which the transaction's function has called `get`, and which the next request will read together. */
   readonly #wanted = new Map<string, Names>();
   /**
-   * The transaction's latest request that reads keys. These requests are sent one after the other, because each checks
-   * the versions that the earlier ones have read.
+   * The transaction's latest request that reads keys. These requests are sent one after the other, because each has the
+   * condition that the keys which the earlier ones have read are unchanged. That makes all reads show one snapshot.
    */
   #reading: Promise<void> = Promise.resolve();
   /** The calls of `get` that have not settled. `finish` waits for them, in case the function has not. */
@@ -184,8 +187,8 @@ export class Run implements Transaction {
     // Validate the expiry now, so that the error is thrown by the program's `put`, and not by the commit.
     expiryOf({ ttl: secondsOf(ttl), expires });
     const name = nameOf(names);
-    // As in `update`, a key that this run of the transaction's function has already read or written keeps its expiry,
-    // unless the put sets one. It also keeps its content type, if the codec can write that type.
+    // As in `update`, a key whose current value this run of the transaction's function has read or written keeps its
+    // expiry, unless the put sets one. It also keeps its content type, if the codec can write that type.
     const held = heldFrom(this.#reads.get(name));
     const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
     const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
@@ -216,7 +219,10 @@ export class Run implements Transaction {
     return this.#isFetching ? "read" : "change";
   }
 
-  /** Whether a key that the transaction's function has read has changed since, so that the function must run again. */
+  /**
+   * Whether a request has found that a key has changed since the transaction's function read it, so that the function
+   * must run again.
+   */
   get isOutdated(): boolean {
     return this.contested !== undefined;
   }

@@ -17,8 +17,9 @@ export interface Transaction {
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
   get<T>(collection: ConsistentItems<T>, sort: string): Promise<T | undefined>;
   /**
-   * Writes the value when the transaction commits. Without `ttl` and `expires`, a key that the function has already
-   * read or written keeps its expiry, as in `update`. Any other key gets the bucket's time to live.
+   * Writes the value when the transaction commits. Without `ttl` and `expires`, a value that the function has already
+   * read or written passes its expiry on to the new one, as in `update`. Any other key, including one that the function
+   * has deleted or found missing, gets the bucket's time to live.
    */
   put<T, In = never>(
     bucket: ConsistentBucket<T, In>,

@@ -1,6 +1,6 @@
 /**
- * Runs a transaction's function and commits its writes, with optimistic concurrency control. If another client has
- * changed a key that the function has read, the function runs again (decision 70).
+ * Runs a transaction's function and commits its writes, with optimistic concurrency control. If a further read or the
+ * commit finds that another write has changed a key that the function has read, the function runs again (decision 70).
  */
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
 import { msOf } from "../../base/durations.js";
@@ -50,8 +50,9 @@ export class Transactions {
     let losses = 0;
     const ordered = new Set<string>();
     const declarations = new Set<Declaration>();
-    // Send all requests of this transaction to the same coordinator. Each member has to detect for itself that a
-    // proposer has died, so with one coordinator the transaction waits for that only once.
+    // Send this transaction's requests to the same coordinator, except those that make or use a reservation of keys.
+    // Each member has to detect for itself that a proposer has died, so with one coordinator the transaction waits for
+    // that only once.
     const affinity = Math.random();
     let requests = 0;
     const sender =

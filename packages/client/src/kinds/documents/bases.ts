@@ -1,8 +1,8 @@
 /**
  * Implements the option `base` of a document's `put`: the result of an earlier read or write, of which the put's value
  * is an edit. Besides that result's context, the put needs the value as it was then, because programs change `value` in
- * place. So each result keeps that JSON, and a JSON copy of the result has it in the field `json`, as a result in
- * Python does (I1682).
+ * place. So a result keeps that JSON, and a JSON copy of the result has it in the field `json`, as a result in Python
+ * does (I1682). With a schema, that is so only if the schema is synchronous, and shows the stored value unchanged.
  */
 import { textOf } from "../../base/primitives.js";
 import type { Codec } from "../../values/codecs/codec.js";
@@ -14,9 +14,9 @@ import type { BaseOption, SaveBase } from "../../options/documents.js";
 
 /**
  * Makes a result usable as the option `base` of a later `put`, by attaching the JSON (`bytes`) that its value had when
- * it was returned. The result stays a plain object: the JSON is returned by a `toJSON` that is not enumerable. That
- * adds the field `json` to a JSON copy of the result, unless a schema hides or changes a part of the stored value, or
- * is asynchronous.
+ * it was returned. So that the result gets no visible field, the JSON is kept in a non-enumerable method `toJSON`,
+ * which returns a copy of the result with the extra field `json`. It leaves that field out if a schema hides or changes
+ * a part of the stored value, or is asynchronous.
  */
 export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array): R {
   const json = textOf(bytes);

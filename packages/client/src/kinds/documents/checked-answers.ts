@@ -41,8 +41,8 @@ export async function storedAnswers<T>(
 
 /**
  * Checks against the schema, which the cluster does not know, the document that would result from resolving conflicts.
- * `decision` is the encoded list of paths and values, as it will be sent. Paths that have no conflict are skipped here,
- * and the cluster checks them.
+ * `decision` is the encoded list of paths and values, as it will be sent. Paths that have no conflict in `read` are
+ * skipped here. The cluster rejects the call if it finds no conflict at such a path either.
  * @throws ValidationError if the schema rejects the result.
  */
 export async function checkDecision<T>(

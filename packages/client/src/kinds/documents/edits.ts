@@ -1,7 +1,7 @@
 /**
  * The writes of a document other than `update` and `delete`: `put`, `patch`, `touch` and `decide`. The owner merges
- * them with concurrent writes, so they need not wait in the client's queue of updates. Only a patch may run as an
- * update.
+ * them with concurrent writes, so they need not wait in the client's queue of updates. The exception is a patch of a
+ * document with a schema, which the client normally applies itself, as an update.
  */
 import { parsePatch, patchRulesProblem, saveIdOf } from "@kvorum/core/client";
 import { writingOf } from "../../options/asked.js";
@@ -70,7 +70,9 @@ export class Editing<T> {
     const token = withoutReadName(context);
     // To tell what this put changes, the owner must know the value that the program has edited. Normally the put
     // carries the versions that were read, which this process has cached with their change records. The plain JSON from
-    // the option `base` is sent only if they are no longer cached, or if no stored version has the edited value.
+    // the option `base` is sent only if they are no longer cached, or if the program has edited the value of an earlier
+    // save that was never stored as it was, because the owner applied that save's changes to a newer document
+    // (`unstored`).
     const needsBase = readName?.[0] === readKinds.unstored || recall(token, "state") === undefined;
     try {
       return token === null || token === "" || readName?.[0] === readKinds.nothing
@@ -100,8 +102,8 @@ export class Editing<T> {
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
     // If possible, run the patch in the client, as an update, which writes exactly the value that the schema has
     // validated. That is not done if the patch is invalid, has options that an update lacks, or the document has
-    // conflicts. An update sends only the resulting value, from which the owner could not tell that the patch assigns a
-    // conflicting path, and so resolves its conflict.
+    // conflicts. A patch that assigns a conflicting path must resolve that conflict. But an update sends only the
+    // resulting value, from which the owner could not tell which paths the patch has assigned.
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
       const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
@@ -193,7 +195,7 @@ export class Editing<T> {
   /**
    * Writes a document that the caller has found missing, so the write replaces no version. It first reads from any one
    * replica, only to learn the bucket's merge rules, which the change record needs. If the value may contain a list, it
-   * also reads after the write.
+   * also reads after the write, to cache the new version for the next put.
    */
   async #create(
     given: T,
