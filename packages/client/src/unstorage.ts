@@ -8,7 +8,10 @@ import type { AdapterOptions } from "./adapters/client-source.js";
 export interface KvorumDriverOptions extends AdapterOptions {
   /** Keys are stored as `base:key`, so that several storages can share a bucket. */
   readonly base?: string | undefined;
-  /** Seconds until an item expires, unless `setItem` has a `ttl`. Default: the bucket's configuration. */
+  /**
+   * Seconds until an item expires, unless `setItem` has a `ttl`. With 0, it never expires. Default: the bucket's
+   * configuration.
+   */
   readonly ttl?: number | undefined;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Checks the values that this client writes against the bucket's merge rules, and warns once for each rule that cannot
- * be applied to such a value (I1480). It learns the rules from the responses that pass through this transport, and so
- * sends no request of its own.
+ * Warns if a merge rule of the bucket cannot apply to a value that this client has written, as `sum` cannot to a
+ * string. Each rule gets one warning, and the value is stored anyway (I1480). To save CPU, only some values are
+ * examined if a bucket is written often, and strongly consistent writes never are. The rules are learned from the
+ * responses that pass through this transport, so it sends no request of its own.
  */
 import { RuleCheck, type BucketConfig, type BucketEdit, type MergeSettings } from "@kvorum/core/client";
 import { realTime, warn } from "#platform";

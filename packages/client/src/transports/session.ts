@@ -1,8 +1,9 @@
 /**
  * A transport with the guarantees of a session: read your writes and monotonic reads, whichever members coordinate
  * (Terry et al. 1994). The core's {@link SessionMemory}, which the simulator uses too, remembers the versions that the
- * session has seen, and checks each response against them. This file retries reads that are too old, within the call's
- * timeout.
+ * session has seen, for a limited number of recently used keys. If the response to a `get` lacks one of those versions,
+ * this file repeats the read, within the call's timeout. Lists, range queries and finds are passed on without that
+ * test.
  */
 import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core/client";
 import { KvorumError } from "../base/errors.js";
@@ -31,9 +32,9 @@ export class SessionTransport extends TransportAround {
     // check.
     if (options.consistent === true) return this.inner.get(bucket, key, options);
     const name = nameOf(bucket, key);
-    // A session's read must not return anything older than what the session has already read or written. Look that up
-    // now, before the read begins. A write that completes during the read is concurrent with it, so the read need not
-    // return that write.
+    // A session's read must not return anything older than what the session has already read or written. Look up those
+    // versions now, before the read begins. A write that completes during the read is concurrent with it, so the read
+    // need not return that write.
     const known = this.#memory.known(name);
     const endMs = now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);

@@ -1,6 +1,7 @@
 /**
  * The transport of a client with the option `offline`, whose `connect` returns without waiting for the cluster. Until
- * the client has the ring, each call first fetches it. If that fails, the call fails as it would in an outage.
+ * the client has the ring, each call that accesses keys first fetches it. If that fails, the call fails as it would in
+ * an outage.
  */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import type { RawClient } from "../connection/raw-client.js";

@@ -1,4 +1,4 @@
-/** A background job that runs on request, one run at a time, and is retried until it succeeds. */
+/** A background job that runs on request, one run at a time, and is retried until it succeeds or is stopped. */
 import { KvorumError } from "@kvorum/client";
 import { isPassing } from "../base/retryable.js";
 import { wakeAfter } from "../base/waits/time.js";

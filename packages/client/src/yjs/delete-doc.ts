@@ -11,9 +11,10 @@ export interface DeleteDocOptions {
 /**
  * Deletes a Yjs document, and resolves also if there is none. It needs the permissions `read` and `write`. It is not
  * atomic: after a failure, call it again. A `KvorumProvider` that has the document open reports the delete, and stores
- * the document again only if its user edits it.
- * @throws ValidationError if the bucket is not ordered or is strongly consistent, or if none of the key's items belongs
- * to a Yjs document; also the errors of a range query and of a delete.
+ * the document again only if its user edits it. A bucket that is not ordered is made ordered, if it is empty and the
+ * token may configure it.
+ * @throws ValidationError if the bucket is strongly consistent, or is not ordered and cannot be made so, or if none of
+ * the key's items belongs to a Yjs document; also the errors of a range query and of a delete.
  */
 export async function deleteDoc(
   kv: Kvorum<boolean>,

@@ -111,9 +111,9 @@ export class Entries {
   }
 
   /**
-   * Whether the document's stored updates should be merged into one (compacted). That is so if there are too many, or
-   * if all except the largest together cost more to read than both the largest and a fixed minimum. Compacting earlier
-   * would send the whole document to each viewer too often.
+   * Whether the document's stored updates should be merged into one (compacted). That is so if there are more than
+   * `UPDATES_MAX` complete and valid ones, or if all except the largest together cost more to read than both the
+   * largest and a fixed minimum. Compacting earlier would send the whole document to each viewer too often.
    */
   get needCompaction(): boolean {
     const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
@@ -156,9 +156,9 @@ export class Entries {
   }
 
   /**
-   * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the item was part of an update whose
-   * content no known update of a higher generation includes, so that this content may be lost. A compaction, which
-   * merges updates into one, writes such an update before it deletes the old ones.
+   * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the item was a piece of a complete
+   * update whose content no known update of a higher generation includes, so that this content may be lost. A
+   * compaction, which merges updates into one, writes such an update before it deletes the old ones.
    */
   delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};

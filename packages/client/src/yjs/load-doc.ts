@@ -10,16 +10,17 @@ export interface LoadDocOptions {
   /** Aborting ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called for each item that is skipped because it is not a valid update, and if Yjs is too old. Default: a warning is
-   * printed.
+   * Called for each item that is skipped because it is not a valid update, if Yjs is too old, and if Yjs or an observer
+   * throws while the updates are applied. Default: a warning is printed.
    */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
 /**
  * Applies the stored updates to `doc`, and resolves with `doc`. A key without items leaves it unchanged. It needs only
- * the `read` permission.
- * @throws ValidationError if the bucket is not ordered, or is strongly consistent; also the errors of a range query.
+ * the `read` permission. A bucket that is not ordered is made ordered, if it is empty and the token may configure it.
+ * @throws ValidationError if the bucket is strongly consistent, or is not ordered and cannot be made so; also the
+ * errors of a range query.
  */
 export async function loadDoc(
   kv: Kvorum<boolean>,

@@ -90,8 +90,8 @@ export class KvorumProvider implements AsyncDisposable {
   #destroyed: Promise<void> | undefined;
 
   /**
-   * Starts to load the document. If the bucket is empty and not ordered, the provider makes it ordered (so that it
-   * supports range queries), provided that the token may configure it.
+   * Starts to load the document, unless the option `connect` is false. If the bucket is empty and not ordered, the
+   * provider makes it ordered (so that it supports range queries), provided that the token may configure it.
    */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     checkDoc(doc);
@@ -141,7 +141,8 @@ export class KvorumProvider implements AsyncDisposable {
       saveNow: () => this.#saver.saveAtOnce(),
       end: () => this.#close(),
     });
-    // Check the version of Yjs in a microtask, so that the program can first add its `error` listener.
+    // Emit an error if the installed Yjs is too old. Do that in a microtask, so that the program can first add its
+    // `error` listener.
     void Promise.resolve().then(() => checkYjs(report));
     if (options.connect === false) this.#saver.outbox.dueNumber = 0;
     else this.connect();
@@ -167,7 +168,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   /**
    * Whether a client that loads the document now would get all changes of this provider's Y.Doc. It is false until the
-   * first load, and after the stored document was deleted or restored from a backup.
+   * first load. It is also false if a delete or a restore has removed content, until an edit has stored the document
+   * again. Changes that Yjs or the editor has made automatically are ignored if the user may not write.
    */
   get saved(): boolean {
     return this.#saver.isSaved;
@@ -317,8 +319,9 @@ export class KvorumProvider implements AsyncDisposable {
         const { sort = "" } = event;
         this.#receive(sort, event.deleted ? undefined : { sort, value: event.value, context: event.context });
       }
-      // Let the saver check what the watch's events mean for its writes. Only the last event of each response from the
-      // watch has a new cursor (its position in the watch), so this runs once for each response.
+      // Let the saver count the writes that the watch has reported as stored, and find out whether reported deletes
+      // have removed content. Only the last event of each response from the watch has a new cursor (its position in the
+      // watch), so this runs once for each response.
       if (event.cursor !== cursor) this.#saver.review();
       cursor = event.cursor;
     }
@@ -385,8 +388,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {
     const code = codeOf(error);
-    // Two errors are not reported: `forbidden` for the user's cursor, which a user who may only read cannot publish,
-    // and `closed` if the program has closed its client after everything was saved.
+    // Two errors are harmless, and so are not reported: `forbidden` for the user's cursor, which a user who may only
+    // read cannot publish, and `closed` if the program has closed its client after everything was saved.
     const isHarmless =
       code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
     // A write that exceeds a grant's rate limit is not reported as an error, because it is only delayed.

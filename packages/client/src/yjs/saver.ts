@@ -47,8 +47,9 @@ export class Saver {
   readonly outbox: Outbox;
   readonly waiters = new Waiters();
   /**
-   * Whether the provider is watching the document, or trying to. If so, the provider reads the stored document for the
-   * first time. Otherwise the saver must do that itself, to learn which changes the cluster lacks.
+   * Whether the provider is watching the document, or trying to. Nothing can be saved before the stored document has
+   * been read once, because that shows which changes the cluster lacks. If this is true, the provider makes that first
+   * read. Otherwise the saver must make it.
    */
   isFollowed = false;
   /**
@@ -144,7 +145,10 @@ export class Saver {
     void this.#confirming.hurry();
   }
 
-  /** Sends all changes now, even if an earlier put is still in flight, because the page may unload at any moment. */
+  /**
+   * Sends the changes that are due (`#hasDue`) now, even if an earlier put is still in flight, because the page may
+   * unload at any moment.
+   */
   saveAtOnce(): void {
     void this.#sending.hurry();
     if (this.#hasDue) this.outbox.sendRest(this.plan.stored, this.plan.signal);
@@ -228,9 +232,10 @@ export class Saver {
 
   /**
    * Call it after each response of the watch. If the watch has reported deletes that may have removed content, this
-   * checks whether they have. It also counts each written batch of changes as stored once the watch has reported its
-   * items. The watch has then reported all earlier deletes too, so it is known whether the updates that the batch
-   * depends on are still there.
+   * compares the stored updates with the Y.Doc, and records a loss if they lack something. A loss ends in the same way
+   * when new updates bring the content back. This method also counts each written batch of changes as stored once the
+   * watch has reported its items. The watch has then reported all earlier deletes too, so it is known whether the
+   * updates that the batch depends on are still there.
    */
   review(): void {
     const { outbox, entries } = this;
@@ -301,9 +306,9 @@ export class Saver {
   }
 
   /**
-   * Call it after any change of state. It schedules the next write, and notifies the provider and waiting calls.
-   * `confirmed` are the written batches of changes that the watch or a read has just returned, and that count as stored
-   * from now on.
+   * Call it after any change of state. It schedules the next write, and notifies the provider and waiting calls. If the
+   * user has edited a document whose content the cluster has lost, it first queues the whole document. `confirmed` are
+   * the written batches of changes that the watch or a read has just returned, and that count as stored from now on.
    */
   #advance(confirmed: readonly Batch[] = []): void {
     const { outbox, plan } = this;

@@ -63,14 +63,15 @@ export class StoredDoc {
       })
       .collection(key);
     this.name = `${bucket}/${key}`;
-    // `kv` may be a program's own wrapper, which lacks this internal method.
+    // Let the client warn if the program deletes a key of this bucket with `delete` instead of `deleteDoc`. `kv` may be
+    // a program's own wrapper, which lacks this internal method.
     (kv as Partial<Kvorum<boolean>>).noteYjsBucket?.(bucket);
   }
 
   /**
    * Throws unless the bucket can hold Yjs documents: it must be eventually consistent and ordered, and have no TTL.
-   * With `mayCreate`, an empty bucket that is not ordered (does not support range queries) is made ordered. With
-   * `mayExpire`, a TTL is allowed.
+   * With `mayCreate`, an empty bucket that is not ordered (does not support range queries) is made ordered, if the
+   * token may configure it. With `mayExpire`, a TTL is allowed.
    */
   async check(use: { mayCreate: boolean; mayExpire: boolean; signal: AbortSignal | undefined }): Promise<void> {
     const { kv, bucket } = this;
@@ -156,7 +157,8 @@ export class StoredDoc {
     const failure = applyAll(doc, entries.updates);
     if (failure !== undefined) throw failure;
     // The encoded state also includes changes whose dependencies are still missing, so none is lost. The write needs a
-    // strict quorum, because range queries do not read from fallbacks.
+    // strict quorum, because range queries do not read from fallbacks. If only fallbacks had the result, readers would
+    // find nothing once the old updates are deleted.
     const options = { signal, w: "quorum", sloppy: false } as const;
     const { write, unseen: result } = this.writing(Y.encodeStateAsUpdate(doc), nextGeneration(entries), options);
     await write();

@@ -9,7 +9,8 @@ export class Waiters {
 
   /**
    * Resolves when `isDone` returns true, and rejects with an error that is passed to `settle` before that. With
-   * `isPatient`, temporary errors are ignored. `failure` is an error that has occurred already.
+   * `isPatient`, temporary errors are ignored. `failure` is an error that has occurred already, and is treated as if
+   * `settle` had just got it.
    */
   until(isDone: () => boolean, isPatient: boolean, failure: Error | undefined): Promise<void> {
     return new Promise((resolve, reject) => {

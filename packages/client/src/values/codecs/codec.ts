@@ -9,8 +9,8 @@ export interface StoredForm {
   readonly contentType: string;
   /**
    * The causal context of the read that returned the bytes. `json()` remembers under this context which decimal numbers
-   * it had to round, so that a later write with the same context does not store the rounded ones. A codec that wraps
-   * `json()` should therefore pass this whole object on to its `decode`.
+   * it had to round, so that a later write with the same context can restore their digits, or fail instead of storing
+   * the rounded ones. A codec that wraps `json()` should therefore pass this whole object on to its `decode`.
    */
   readonly context?: string | undefined;
 }
@@ -32,7 +32,7 @@ export interface Codec<T, In = never> {
    * exists only for the compiler, and is never set.
    */
   readonly "~input"?: ((value: In) => void) | undefined;
-  /** The content type that is stored with each value. */
+  /** The content type that is stored with a written value, unless {@link writes} lets it keep that of the old value. */
   readonly contentType: string;
   /**
    * Converts a value to bytes. The client copies the bytes as soon as it has them, so the next call may reuse the same
@@ -48,7 +48,8 @@ export interface Codec<T, In = never> {
   /**
    * Whether the output of `encode` is also valid for the given content type, such as `application/vnd.cart+json` for a
    * JSON codec. If so, a call that reads a value and writes a new one, such as `update`, keeps the stored value's
-   * content type. Without this function, it writes the codec's own `contentType`.
+   * content type. Without this function, or if the value was merged from siblings with different types, that call
+   * writes the codec's own `contentType`.
    */
   readonly writes?: ((contentType: string) => boolean) | undefined;
 }

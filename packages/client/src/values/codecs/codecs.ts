@@ -26,8 +26,9 @@ type Options = SchemaOptions & NumberOptions;
  * type, which the schema must also accept as input, and writes accept its input type too. Without a schema, the client
  * does not check that values have the type `T`.
  *
- * A write rejects values that JSON would change, such as a Map, a Date or NaN. An integer that a JavaScript number
- * would round, such as an ID of 19 digits, is read as a bigint.
+ * A write rejects values that JSON would change, such as a Map or NaN. It also rejects a Date, unless there is a schema
+ * that accepts the date's JSON string on a read. An integer that a JavaScript number would round, such as an ID of 19
+ * digits, is read as a bigint.
  */
 export function json<T>(options?: NumberOptions): Codec<T>;
 export function json<In, Out extends In>(
@@ -40,7 +41,8 @@ export function json(first?: unknown, options?: Options): Codec<unknown> {
 
 /**
  * A codec that stores values as MessagePack, which also preserves bytes, dates and NaN. A write rejects values that
- * MessagePack would change, such as a Map. A schema, the option `bigint` and the type `T` work as for {@link json}.
+ * MessagePack would change, such as a Map. A schema and the type `T` work as for {@link json}. A stored integer beyond
+ * the safe range is always read as a bigint, and the option `bigint` allows writing smaller bigints too.
  */
 export function msgpack<T>(options?: NumberOptions): Codec<T>;
 export function msgpack<In, Out extends In>(

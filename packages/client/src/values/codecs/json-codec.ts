@@ -1,6 +1,7 @@
 /**
- * The JSON codec. It makes sure that a program reads a stored integer exactly (I1738), and that any number keeps its
- * digits when the program writes the value back.
+ * The JSON codec. It makes sure that a program reads a stored integer exactly (I1738), if necessary as a bigint. A
+ * decimal fraction with too many digits is rounded when it is read. If the program writes it back, the codec restores
+ * the stored digits or rejects the write, as long as this process remembers them (rounded.ts).
  */
 import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import { utf8 } from "#platform";

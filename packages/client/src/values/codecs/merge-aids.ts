@@ -22,7 +22,8 @@ export interface ExactFormat {
 interface SchemaAids {
   /**
    * Encodes `value` as an edit of the stored value in `source`. Whatever the program has left unchanged stays as it is
-   * stored.
+   * stored, except that the result includes a migration, and the defaults that a write must store: those that vary,
+   * such as random IDs, and those that a merge rule or an index names.
    */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
   /**
@@ -55,7 +56,10 @@ interface MergeAids {
   readonly parse?: ((json: string) => unknown) | undefined;
   readonly exact?: ExactFormat;
   readonly schema?: SchemaAids;
-  /** The same codec without its schema. An update uses it to read a stored value that the schema rejects. */
+  /**
+   * The same codec without its schema. An update uses it to read a stored value that the schema rejects, so that the
+   * program's function can repair that value.
+   */
   readonly unchecked?: Codec<unknown>;
 }
 
@@ -78,7 +82,8 @@ export function aidsOf<T>(codec: Codec<T>): MergeAids {
 
 /**
  * Whether decoding `bytes` may give something other than `value`, which was just encoded to them. That is so if a
- * schema has added defaults or converted something. It is always false for a codec without a schema.
+ * schema has added defaults or converted something. It is always false for a codec without a schema, and for a copy of
+ * a codec whose `encode` or `decode` the program has replaced.
  */
 export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array): boolean {
   return schemaOf(codec)?.isOutput(value, bytes) === false;

@@ -1,4 +1,4 @@
-/** The MessagePack codec. It takes care of 64-bit integers, which do not all fit a JavaScript number. */
+/** The MessagePack codec. It reads a 64-bit integer as a number if that is safe, and otherwise as a bigint. */
 import { decode, encode, ExtData } from "@msgpack/msgpack";
 import type { Codec } from "./codec.js";
 import { withAids } from "./merge-aids.js";

@@ -3,9 +3,9 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 export interface NumberOptions {
   /**
-   * With `true`, all integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and not only those that a number
-   * would round. Bigints that fit a number can then be written too. They are read back as numbers, unless the schema
-   * rejects a number at that path.
+   * With `true`, all integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints. Without it, `json()` reads only
+   * those as bigints that a number would round, while `msgpack()` still does so for all of them. The option also allows
+   * writing bigints that fit a number. They are read back as numbers, unless the schema rejects a number at that path.
    */
   readonly bigint?: boolean | undefined;
 }

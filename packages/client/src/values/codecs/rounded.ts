@@ -1,7 +1,8 @@
 /**
- * Remembers the decimal fractions that were rounded when a value was decoded, so that no write stores the rounded
- * number. The read itself must not fail, because a program that computes with fractions expects them to be approximate.
- * A JavaScript number cannot be tagged, so a rounded one is recognized by its value.
+ * Remembers the decimal fractions that were rounded when a value was decoded, so that a write can restore the stored
+ * digits, or fail instead of storing the rounded number. Only the fractions of this process's recent reads are
+ * remembered. The read itself must not fail, because a program that computes with fractions expects them to be
+ * approximate. A JavaScript number cannot be tagged, so a rounded one is recognized by its value.
  */
 import { isExact, isLong, isLost } from "@kvorum/core/checks";
 import { Recent } from "../../base/recent.js";
@@ -74,8 +75,8 @@ export function digitsFor(number: number, read: ReadNumbers | undefined): string
 
 /**
  * If `number` seems to be the rounded form of a stored number, returns that number's text for an error message.
- * Undefined if `number` is safe to write, which includes the case that the write can restore its stored digits. `read`
- * has the stored texts of the numbers in the read that the write is based on.
+ * Undefined if no remembered read has lost digits in parsing it, or if the write can restore them ({@link digitsFor}).
+ * `read` has the stored texts of the numbers in the read that the write is based on.
  */
 export function roundedBy(number: number, read: ReadNumbers | undefined): string | undefined {
   if (read !== undefined) {

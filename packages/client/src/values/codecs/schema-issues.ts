@@ -18,7 +18,8 @@ export class SchemaIssues extends Error {
 
   /**
    * `dates` are the paths at which the schema expects a `Date`, but got the string that JSON has made of one. `stored`
-   * is the rejected value if it came from a read, and is undefined if it was about to be written.
+   * is the rejected value, if it was decoded from bytes. If an issue is about a bigint in that value, the message
+   * explains how to let the schema accept such a large integer.
    */
   constructor(
     readonly issues: Issues,

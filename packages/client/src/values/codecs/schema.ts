@@ -27,8 +27,8 @@ type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
 type Result<T> = StandardSchemaV1.Result<T>;
 
 /**
- * Wraps the codec `inner` with validation on both reads and writes. The code in `edits/` decides whether the schema's
- * input or its output is stored.
+ * Wraps the codec `inner` with validation on both reads and writes. A write normally stores the schema's output. It
+ * stores the input where the next read would reject that output, or convert it a second time (edits/normal-form.ts).
  */
 export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<unknown, T>, options: Options): Codec<T> {
   const checked = new CheckedFormat(inner, schema, options);

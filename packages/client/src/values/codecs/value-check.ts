@@ -61,7 +61,10 @@ function fateOfFields(value: object): Fate {
   return Object.prototype.toString.call(value) === "[object Object]" ? "fields" : { into: "an empty object" };
 }
 
-/** @throws TypeError if encoding `value` in this format would change a part of it. The message names that part. */
+/**
+ * @throws TypeError if encoding `value` in this format would change a part of it, or would store a number that a read
+ * has rounded and whose digits cannot be restored. The message names that part.
+ */
 export function refuseChange(format: Format, value: unknown, read: ReadNumbers | undefined): void {
   const change = changeBy(read instanceof Map ? { ...format, read } : format, value);
   if (change !== undefined) throw new TypeError(change(""));
@@ -74,9 +77,9 @@ export function refuseChange(format: Format, value: unknown, read: ReadNumbers |
 type Change = (place: string) => string;
 
 /**
- * Finds the first part of `value` that the format would change, or returns undefined. Fields that are undefined are
- * allowed, although they are left out. Call it only after the value was encoded, because this function does not detect
- * cycles, and encoding does.
+ * Finds the first part of `value` that the format would change, or that is a rounded number whose stored digits cannot
+ * be restored. Undefined if there is none. Fields that are undefined are allowed, although they are left out. Call it
+ * only after the value was encoded, because this function does not detect cycles, and encoding does.
  */
 function changeBy(format: Format, value: unknown): Change | undefined {
   switch (typeof value) {

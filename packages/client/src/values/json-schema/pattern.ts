@@ -34,7 +34,10 @@ export class Pattern {
    */
   #position = 0;
 
-  /** @throws Error if the pattern is invalid, too large, or has a feature that needs backtracking. */
+  /**
+   * @throws Error if the pattern is invalid, too large, or has a backreference, a lookbehind or inline flags, which the
+   * automaton does not support.
+   */
   constructor(
     private readonly source: string,
     private readonly spend: Spend,

@@ -1,6 +1,7 @@
 /**
- * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, and a
- * check ends when they exceed a fixed multiple of the value's size. So its time is linear, whatever the schema.
+ * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, up to a
+ * limit that grows linearly with the value's size (`STEPS`). A value whose check exceeds the limit is rejected. So the
+ * time of a check is linear, whatever the schema.
  */
 import { canonicalJson, type Json, type SchemaValidator, type Violation } from "@kvorum/core/client";
 import type { ValidateFunction } from "ajv";
@@ -37,8 +38,8 @@ class CompiledSchema {
   };
 
   /**
-   * `text` is the JSON Schema. With `isNew`, the schema itself is also checked against the JSON Schema specification,
-   * which takes much longer than compiling it.
+   * `text` is the JSON Schema. With `isNew`, this also throws if the schema itself violates the JSON Schema
+   * specification. That test takes much longer than compiling, so it is skipped for a schema that was accepted earlier.
    */
   constructor(text: string, isNew: boolean) {
     this.#schema = enforceable(JSON.parse(text)) as object;

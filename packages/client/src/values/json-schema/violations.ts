@@ -9,9 +9,9 @@ const SUMMARIES = new Set(["anyOf", "oneOf", "if", "propertyNames"]);
 
 /**
  * Converts Ajv's errors into violations. An error that only summarizes others, such as that of `anyOf`, is left out if
- * a more specific one exists at or below its path. `spell` turns the invalid value into a text for the violation's
- * `kind`, by which the same violation is recognized in another version of the value. So it must return the same text
- * for equal values.
+ * a more specific one exists at or below its path. So is the error "must be null", which a nullable field adds to its
+ * real problem. `spell` turns the invalid value into a text for the violation's `kind`, by which the same violation is
+ * recognized in another version of the value. So it must return the same text for equal values.
  */
 export function violationsIn(errors: readonly ErrorObject[], spell: (value: unknown) => string): Violation[] {
   const telling = errors.filter(({ keyword, params }) => !SUMMARIES.has(keyword) && params["type"] !== "null");

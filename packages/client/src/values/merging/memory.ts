@@ -18,7 +18,7 @@ export interface Basis {
   readonly read: ReadResult;
   /**
    * The merge rules that the program has given to the read's resolver, as in `threeWay({ rules })`, if any. They apply
-   * in addition to those of the bucket.
+   * in addition to those of the bucket, and replace the bucket's rule for the same path.
    */
   readonly rules: MergeRules | undefined;
 }
@@ -36,8 +36,9 @@ export interface Facts {
    */
   readonly written: Uint8Array;
   /**
-   * Returns the stored value that was read with this context, and the schema's output for it (calls/sources.ts). A put
-   * with this context uses them to keep the stored parts that the program has not changed.
+   * Returns the stored value or siblings that were read with this context, and the schema's output for them if it is
+   * known (calls/sources.ts). A put through a schema with this context uses them to keep the stored parts that the
+   * program has not changed.
    */
   readonly source: () => Source;
   /**

@@ -1,6 +1,8 @@
 /**
  * Runs the core's three-way merge on the siblings that a resolver was given, and converts the result back into the
- * program's values.
+ * program's values. It merges the stored bytes if they are JSON or text. It merges the decoded values instead, without
+ * change records or rules, if the bytes have another format or are not known, if the program has replaced a sibling's
+ * value, or if the option `fits` says so.
  */
 import {
   compareAge,
@@ -42,11 +44,14 @@ export interface SiblingsMerge<T> {
 }
 
 export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
-  /** Transforms each stored version before the merge. It is not used if the decoded values are merged instead. */
+  /**
+   * Transforms each stored version before the merge. It is not used if the decoded values are merged instead of the
+   * stored bytes, as they are for MessagePack.
+   */
   readonly as?: (version: MergeVersion) => MergeVersion;
   /**
    * Merge rules that take precedence over those of the bucket. No rules apply if the decoded values are merged instead
-   * of the stored bytes.
+   * of the stored bytes, as they are for MessagePack.
    */
   readonly rules?: MergeRules | undefined;
   /**

@@ -1,6 +1,7 @@
 /**
- * Remembers this process's recent reads by their causal contexts. A write with such a context can then compute its own
- * change record, even if other writes have since replaced those versions in the cluster.
+ * Remembers this process's recent reads by their causal contexts, unless the bucket has change records turned off. A
+ * write with such a context can then compute its own change record, even if other writes have since replaced those
+ * versions in the cluster.
  */
 import { randomUUID, sha256, utf8 } from "#platform";
 import {
@@ -40,8 +41,9 @@ export function rememberState(context: string, after: ReadResult): void {
   const isCovered = ({ dot }: MergeVersion): boolean =>
     peekContext(MERGING.text, contextBytes(context))?.vector.covers(dot) === true;
   const isWider = context !== after.contextText && !after.versions.every(isCovered);
-  // If a write is repeated late, its response may lack the write's own versions, which the first response had. So do
-  // not replace a remembered state with one that has versions which the context does not cover.
+  // If a write is retried late, other writers may have replaced its versions, so that only the first response had them.
+  // A later put with this context needs those versions. So do not replace a remembered state with one that has versions
+  // which the context does not cover.
   if (isWider && recall(context, "state") !== undefined) return;
   ofWrites.remember(context, "state", { read: after.copy(), rules: undefined, isWider }, after.body.length);
 }

@@ -1,7 +1,8 @@
 /**
- * Builds JSON stand-ins for values that are not stored as JSON, so that the merge can compare them. Such values come
- * from MessagePack, a program's own codec, or a test. They have no change records, so the merge can keep only the parts
- * that are equal, and those that writers created without having seen each other's.
+ * Builds JSON stand-ins for decoded values, so that the merge can compare them if it cannot use the stored bytes. Such
+ * values come from MessagePack, a program's own codec or a test, or a resolver has replaced them. The stand-ins have no
+ * change records, so the merge can keep only the parts that are equal, and those that writers created without having
+ * seen each other's.
  */
 import {
   isJsonList,
@@ -18,13 +19,14 @@ import type { Sibling } from "../../base/results/sibling.js";
 
 export class StandIns {
   /**
-   * The original leaves of the siblings' values, that is, all parts except lists and plain objects. In the JSON that is
-   * merged, each leaf is replaced by its canonical text, which is its key in this map.
+   * The original leaves of the siblings' values, that is, all parts except lists, plain objects, and an instance of a
+   * program's class that is the whole value. In the JSON that is merged, each leaf is replaced by its canonical text,
+   * which is its key in this map.
    */
   readonly #parts = new Map<string, unknown>();
 
   /**
-   * Builds a version with a JSON value that the merge uses in place of a sibling whose value is not stored as JSON.
+   * Builds a version with a JSON value that the merge uses in place of a sibling whose stored bytes it cannot use.
    * `place` is the sibling's index. `stored` is the version that the sibling was decoded from, if it came from a read.
    */
   versionOf(sibling: Sibling<unknown>, place: number, stored: MergeVersion | undefined): MergeVersion {

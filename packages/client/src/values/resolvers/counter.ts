@@ -29,7 +29,8 @@ export const counter = {
    * `who` is the name of the entry to count in. The default is a random name for this process, whose updates of one key
    * run one after the other. Pass a name only if no other process uses it. Increments are lost if the update's read
    * lacks the latest count under this name. With sloppy quorums that can happen during a network partition, so update
-   * counters through `kv.session()`, whose reads always include its own earlier writes.
+   * counters through `kv.session()`, whose reads include its own earlier writes to the 10,000 keys that it has used
+   * most recently.
    */
   add(to: Counter | undefined, by: number, who: string = processName().slice(0, 13)): Counter {
     if (!Number.isSafeInteger(by)) throw new RangeError(`a counter counts whole numbers, not ${by}`);

@@ -1,6 +1,6 @@
 /**
  * Implements `resolvers.fields()`. It merges JSON objects as `threeWay` does, but resolves the remaining conflicts
- * itself: with the program's function for the field, or by taking the newest value.
+ * itself: with the program's function for the field, or by default by taking the newest value.
  */
 import { isJsonObject, withoutAnnex, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
 import { refuseUnlisted } from "../../base/unknown-options.js";
@@ -29,7 +29,8 @@ export interface FieldsOptions<T> {
   /**
    * What happens to a field in conflict that has no function in the option `rules`. `newest` (the default) takes the
    * newest value, and the others are lost. `refuse` throws a ConflictError that names the fields, so that a person can
-   * resolve them.
+   * resolve them. With either choice, a top-level field is kept if the siblings that have it agree on its value, and it
+   * is not known whether it was added or removed.
    */
   readonly otherwise?: "newest" | "refuse";
 }
@@ -47,8 +48,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     const codec = Conflicted.of(siblings)?.codec;
     if (codec === undefined || aidsOf(codec).parse !== undefined) return mergeFields(siblings, fits);
     // A program's own codec may store extra fields that it derives from the value, such as a checksum, and merging the
-    // stored JSON would make those wrong. So the decoded values are merged instead, if the stored JSON has extra fields
-    // or its merge fails.
+    // stored JSON would make those wrong. So the decoded values are merged instead, if the stored JSON has extra
+    // fields, or if the codec rejects the merged JSON.
     const addsNothing = ({ draft }: Merge): boolean => Object.keys(draft ?? {}).every((name) => names.has(name));
     try {
       return mergeFields(siblings, (merge) => fits(merge) && addsNothing(merge));

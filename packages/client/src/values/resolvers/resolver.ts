@@ -10,7 +10,7 @@ import type { Sibling } from "../../base/results/read-result.js";
  * different values, the conflict would never end. `checkResolver` of `@kvorum/client/testing` tests this. A resolver
  * must not modify the siblings. If it throws, nothing is written, and the caller gets a {@link ResolverError} with the
  * siblings; if the resolver throws {@link Undecided} to leave the conflict to a person, the caller gets a
- * {@link ConflictError}.
+ * {@link ConflictError}. A `KvorumError` that it throws reaches the caller unchanged.
  */
 export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<T>[]) => T;
 

@@ -18,7 +18,8 @@ export type Ordered = number | bigint | string | Date;
 export const resolvers = {
   /**
    * Merges like git: a change that only one writer made is kept, in JSON by path and in text by line. If several
-   * writers changed the same path, the merge rule for that path applies. Without a rule, the read rejects with a
+   * writers changed the same path, the merge rule for that path applies. Without a rule, different changes of that path
+   * are a conflict, and so is a difference for which it is not known who made it. The read then rejects with a
    * {@link ConflictError}, which has the conflicts in `paths` and the rest of the value in `merged`.
    *
    * Only values that are stored as JSON or text have change records. With `msgpack()` and other formats, rules do not
@@ -66,8 +67,8 @@ export const resolvers = {
    * by default by taking the newest value (see {@link FieldsOptions}).
    *
    * If it is not known which writer changed a field, the resolver has to guess. It keeps a field that only some
-   * siblings have, and treats different values as a conflict. The client then warns, and lists those paths in `guessed`
-   * of the read's result.
+   * siblings have, and treats different values as a conflict. The client then warns, once for each bucket, and lists
+   * those paths in `guessed` of the read's result.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
     return fieldsResolver(options);

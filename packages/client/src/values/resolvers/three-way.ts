@@ -1,5 +1,6 @@
 /**
- * Merges like git: what one side changed stays, and only a path that several changed in different ways is a conflict.
+ * Merges like git: what one side changed stays, and a path that several changed in different ways is a conflict, unless
+ * a merge rule resolves it. So is a difference for which it is not known who made it.
  */
 import { mergeRulesProblem, type MergeRules, type OpenPath } from "@kvorum/core/client";
 import { refuseUnlisted } from "../../base/unknown-options.js";

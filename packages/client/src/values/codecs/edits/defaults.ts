@@ -155,8 +155,8 @@ function another(value: unknown): unknown {
 }
 
 /**
- * Returns `whole` with each of `values` set at its path. Only the objects and lists along those paths are copied, each
- * once.
+ * Returns `whole` with each of `values` set at its path. An undefined value removes the field. Only the objects and
+ * lists along those paths are copied, each once.
  */
 export function withValues(whole: unknown, values: readonly (readonly [at: Path, value: unknown])[]): unknown {
   const below = new Map<string | number, [Path, unknown][]>();

@@ -20,8 +20,9 @@ const PROBES_MAX = 64;
 /**
  * Applies the program's changes to the stored value, and returns the result (`input`) together with the schema's output
  * for it. The changes are the differences between the schema's output that the program has read (in `basis`) and the
- * value that it writes (`next`). A schema cannot be run backwards, so this tries several guesses, and checks each by
- * running the schema.
+ * value that it writes (`next`). A schema cannot be run backwards, so this tries several guesses, and takes the first
+ * for which the schema's output shows the changes. If none does, it falls back to the first guess, which applies each
+ * change at the same path of the stored value.
  * @throws if no guess works, and the schema either rejects the first one, or ignores a change of a field that is only
  * in its output and not in the stored value.
  */

@@ -2,7 +2,10 @@
 import { hasFields, member, namesIn, printOf } from "./trees.js";
 
 type List = readonly unknown[];
-/** For each element of a list, its index in the earlier list, or undefined if the element is new. */
+/**
+ * For each element of a list, its index in the earlier list, or undefined if no match was found there, as for a new
+ * element.
+ */
 export type Places = (number | undefined)[];
 
 const IDENTITIES = ["id", "_id", "uuid", "sku", "key"];
@@ -78,7 +81,8 @@ class ListEdit {
 
   pairEqual(keyOf: (element: unknown) => string | undefined): void {
     const { olds, news } = this;
-    // If several elements are equal, first match those that are still at the same index.
+    // If the list has kept its length, first match the elements that are still at the same index, so that equal
+    // elements do not swap their matches.
     for (const at of olds.length === news.length ? this.freeNews() : []) {
       if (keyOf(olds[at]) === (keyOf(news[at]) ?? null)) this.#pair(at, at);
     }
@@ -91,7 +95,8 @@ class ListEdit {
    * Matches old and new elements by their equal fields, the most similar pairs first. `olds` and `news` are indexes
    * into the list before and after an edit. In a pair, the new element must share at least the fraction `least` of the
    * old element's fields. The fields are weighted: a rare value counts more than a common one, and a string more than a
-   * number or a boolean.
+   * number or a boolean. A value that all of several `olds` have, or more than `SHARERS_MAX` of them, does not count as
+   * shared. An old element with an ID is matched only to one with the same ID.
    */
   pairSimilar(olds: readonly number[], news: readonly number[], least: number): void {
     const traits = new Map(olds.map((old) => [old, traitsOf(this.olds[old])]));
@@ -119,7 +124,8 @@ class ListEdit {
   /**
    * Uses positions to match the elements of an edited list that have no old element yet. Each run of such elements is
    * compared with the run of unmatched old elements that follows the same neighbor. Similar elements in the two runs
-   * are matched first. If equally many then remain in both, they are matched in order, as edits in place.
+   * are matched first. If equally many then remain in both, they are matched in order, as edits in place. An old
+   * element with an ID is never matched to one without that ID.
    */
   pairInGaps(): void {
     const { places } = this;
@@ -132,7 +138,8 @@ class ListEdit {
       while (at < places.length && places[at] === undefined) news.push(at++);
       // `olds` and `news` are the unmatched elements after the same neighbor. If there are equally many, they were
       // probably edited in place, so require more similarity before matching two of them regardless of their position:
-      // an equal string is enough, but an equal boolean or number alone is usually not.
+      // a quarter of the old element's weighted fields must be equal. In a small element one equal string reaches that,
+      // but an equal boolean or number alone usually does not.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
       const left = olds.filter((old) => !this.#taken.has(old));
       const open = news.filter((each) => places[each] === undefined);

@@ -27,8 +27,8 @@ export interface Checked {
   readonly input: unknown;
   readonly output: unknown;
   /**
-   * For each object in `input`, the fields that the write must keep although the schema drops them from its output.
-   * Each field name maps to the field's values in the stored versions.
+   * For each object in `input` that the program has changed, the fields that the write must keep although the schema
+   * drops them from its output. Each field name maps to the field's values in the stored versions.
    */
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
@@ -43,8 +43,8 @@ const ROUNDS = 3;
 /**
  * Returns the value to store for a write through a schema. It prefers the schema's output, but a later read runs the
  * schema again, and could convert that output a second time. So it tries a few mixtures of the schema's output and
- * input, and returns the first for which such a read would give that same output. If none does, or if the output equals
- * the program's value anyway, it returns the input.
+ * input, and returns the first for which such a read would give that same output, apart from random defaults. If none
+ * does, or if the output equals the program's value anyway, it returns the input.
  * @throws if a read would reject even the input.
  */
 export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
@@ -64,8 +64,8 @@ export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
 }
 
 /**
- * Whether a value consists only of primitives, arrays and plain objects, which both JSON and MessagePack return
- * unchanged.
+ * Whether a value consists only of primitives, arrays and plain objects, which neither JSON nor MessagePack converts to
+ * another type. `normalForm` then need not test whether a read would still accept the value after encoding.
  */
 function isPlain(value: unknown): boolean {
   return !isObject(value) || ((isList(value) || value.constructor === Object) && Object.values(value).every(isPlain));

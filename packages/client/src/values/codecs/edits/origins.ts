@@ -13,7 +13,10 @@ import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./tree
 export interface Decoding {
   readonly schema: object;
   readonly bytes: Uint8Array;
-  /** A copy of the decoded value as it was returned. The program never gets this copy, and so cannot modify it. */
+  /**
+   * A copy of the decoded value as it was returned. The program never gets this copy, and so cannot modify it. An
+   * object such as a Map is not copied, but held as a text for comparisons ({@link Frozen}).
+   */
   shown: unknown;
 }
 
@@ -51,9 +54,10 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
 }
 
 /**
- * Makes a deep copy of a value. Each copied object keeps its origin, that is, the read and the path that it was decoded
- * from. A write needs such a copy if it must wait before it encodes, because the program may modify its value
- * meanwhile.
+ * Makes a deep copy of a value's arrays, plain objects, dates and bytes. Other objects, such as a Map or an instance of
+ * a class, are shared with the original. Each copied object keeps its origin, that is, the read and the path that it
+ * was decoded from. A write needs such a copy if it must wait before it encodes, because the program may modify its
+ * value meanwhile.
  */
 export function copyWithOrigins<T>(value: T): T {
   let copy: object;

@@ -42,13 +42,16 @@ export interface ParsedPatch {
 export interface Patchable {
   readonly bytes: Uint8Array;
   /**
-   * The encoded patch. Where it assigns an object, the schema's defaults that must be stored are added to that object.
+   * The encoded patch. Where it assigns an object, that object also gets the schema's defaults that must be stored,
+   * such as random IDs and the fields that a merge rule or an index names.
    */
   readonly patch: Uint8Array;
   /**
-   * Checks the result of the patch, `patched`, against `shown`, the schema's output for it. Throws if the patch sets a
-   * field that the schema computes anyway, or if a `null` that could be stored removes a field, which then gets its
-   * default. It also remembers the value that the patch started from, for the write's change record.
+   * Throws if a read would not show what the patch has asked for. `patched` is the patch's result, and `shown` the
+   * schema's output for it. One such case is a patch that sets a field which the schema computes, so that the new value
+   * is ignored. The other is a `null` that removes a field, which then gets its default, although the schema would
+   * accept `null` there. If there is no such problem, this remembers the value that the patch started from, for the
+   * write's change record.
    */
   check(patched: Uint8Array, shown: unknown): void | Promise<void>;
 }
@@ -109,8 +112,9 @@ export class PatchStart {
 
   /**
    * Whether the patch may create objects or fields, or remove fields, so that its result may need more of the schema's
-   * defaults than were added to the old value (`#start`). Most patches change only existing numbers and strings, and so
-   * need no further run of the schema.
+   * defaults than were added to the old value (`#start`). That is also assumed if the schema has rejected the old
+   * value, and so has revealed no defaults. Most patches change only existing numbers and strings, and so need no
+   * further run of the schema.
    */
   #createsParts(): boolean {
     const { assigned, nulls } = this.patch;
@@ -120,9 +124,10 @@ export class PatchStart {
   }
 
   /**
-   * Adds the schema's defaults for the missing values that the patch increments, adds to, or sets something inside of,
-   * so that an increment, for example, starts from the default. One call handles the paths that have `depth` segments.
-   * A schema reveals defaults only for a valid document, so it is run on the patch's result with those values removed.
+   * Adds the schema's defaults for the missing values that the patch increments, adds elements to, removes elements
+   * from, or sets something inside of, so that an increment, for example, starts from the default. One call handles the
+   * paths that have `depth` segments. A schema reveals defaults only for a valid document, so it is run on the patch's
+   * result with those values removed.
    */
   *#fillChanged(depth: number): Steps<void> {
     const { assigned, counted } = this.patch;

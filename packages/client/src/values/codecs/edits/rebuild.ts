@@ -22,7 +22,7 @@ export class Part {
 
   /**
    * If this part is a list: for each element of the schema's output, its index in the stored list. The indexes differ
-   * if the schema sorts or filters.
+   * if the schema sorts or filters. An index is undefined if the element cannot be matched to a stored one.
    */
   get places(): Places {
     const { stored, shown } = this;
@@ -59,8 +59,8 @@ export interface Basis {
   /**
    * Returns the one of `roots`, the stored values that are being edited, whose bytes were decoded in `reading`. It
    * tells a write where an object in the program's value came from. Undefined if `reading` decoded some other value,
-   * such as that of another key. The fields that the schema has dropped from such a value must not be copied into the
-   * edited one.
+   * such as that of another key, or used another schema. The fields that the schema has dropped from such a value must
+   * not be copied into the edited one.
    */
   rootOf(reading: Decoding): Part | undefined;
 }
@@ -93,8 +93,9 @@ export interface Reshaping {
 export class Rebuilt {
   readonly value: unknown;
   /**
-   * Each part that the program has changed, except objects that are compared field by field, with its path in the
-   * program's value, and the old value there.
+   * The changes that the program has made, each with its path in the program's value and the old value there. The
+   * caller uses them to test whether a read of `value` would show each change. An object that was edited is not listed
+   * itself, only the changes inside it. A changed list is listed as well as the changes in its elements.
    */
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
   /**
@@ -204,8 +205,9 @@ export class Rebuilt {
   /**
    * Finds the stored object that `next` is a copy of, if the program has moved it, like a card to another column. The
    * result lets the moved object keep its stored fields that the schema drops. Both objects must have the same ID (a
-   * field such as `id`) and the same field names, and no other object may. `here` is what was at the new path before:
-   * if that is an object, `next` counts as an edit of it instead, and the result is undefined.
+   * field such as `id`) and the same field names, and no other object in the old or the new value may have both of
+   * these too. `here` is what was at the new path before: if that is an object, `next` counts as an edit of it instead,
+   * and the result is undefined.
    */
   #movedTo(here: readonly Part[], next: unknown): Part | undefined {
     const keyOf = (value: unknown): string => printOf([identityOf(value), namesIn(value).sort()]);

@@ -12,7 +12,7 @@ import { hasFields, isList, printOf, same } from "./trees.js";
 export interface Source {
   /**
    * The stored value that the program has edited. Undefined if there is no single such value, as when the program has
-   * read siblings that could not be merged.
+   * read siblings that are not JSON, and no resolver has picked one of them.
    */
   readonly bytes: Uint8Array | undefined;
   /**
@@ -30,13 +30,13 @@ export interface Source {
   /**
    * True if `bytes` is not the value that the program has read, but a newer value of the key. That happens if this
    * process does not remember the program's read, and has read the key again. A difference from `bytes` may then be
-   * another writer's change.
+   * another writer's change. It is never true for a strongly consistent key.
    */
   readonly isLater?: boolean;
   /**
    * Returns the paths that the bucket's merge rules and indexes name. A write must store the schema's defaults at those
    * paths, because the nodes do not know the defaults. This costs a request, so it is called only if a value lacks a
-   * field that the schema adds.
+   * field that the schema adds. The list is empty if the token may not read the bucket's settings.
    */
   readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }

@@ -14,8 +14,8 @@ import { varyingAmong } from "./varying.js";
 
 /**
  * A stored value, and the form of it that a program has edited, after migration and with the schema's defaults. Both
- * are without the fields in which they are equal. A write sends this, so that the difference does not count as a change
- * by the writer.
+ * are without the fields in which they are equal. The write's change record is computed with this, so that the
+ * difference does not count as a change by the writer.
  */
 type Difference = readonly [stored: unknown, shown: unknown];
 
@@ -55,8 +55,8 @@ interface Completing {
 const starts = new WeakMap<Uint8Array, Start>();
 
 /**
- * Given the encoded result of an edit, returns how the value that the program started from (migrated, and with the
- * schema's defaults) differed from the stored one. Undefined if they did not differ.
+ * Given the encoded result of an edit, returns how the value that the program started from (migrated, and with those of
+ * the schema's defaults that the write stores) differed from the stored one. Undefined if they did not differ.
  */
 export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);
@@ -81,7 +81,8 @@ export class Starts {
   /**
    * Among the defaults that the schema adds to the stored value of `part`, selects those that a write must store. They
    * are the ones that differ on each run of the schema, the ones at the paths in `more`, and the ones that a merge rule
-   * or an index names (`pointers`), since the nodes cannot run the schema to compute them.
+   * or an index names (`pointers`), since the nodes cannot run the schema to compute them. A field that the schema
+   * computes or transforms is never selected, because a read would not return the value that is stored for it.
    */
   *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
     const { stored } = part;
@@ -126,7 +127,8 @@ export class Starts {
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
     // A migration may copy an old field to a new name and leave the old one in place, which the schema then drops from
     // its output. Leave the old field out of the value that the edit started from. The remembered difference then shows
-    // the old field as replaced, so that a merge still treats the new field as derived from it.
+    // the old field as replaced, so that a merge still treats the new field as derived from it, and reports a
+    // concurrent change of the old field as a conflict (I1190).
     const hidden = isMigrated ? part.hidden : [];
     const isShown = (name: string): boolean => !hidden.includes(name);
     const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;

@@ -23,14 +23,15 @@ const TIME_MIN = 1e9;
 
 /**
  * For each schema, by field name: whether that field's default has differed between runs of the schema, or looks like a
- * time. A field that is in this cache needs at most one further run of the schema to test it.
+ * time. A field that is cached as true is not tested again. One that is cached as false is tested with a single run of
+ * the schema, instead of up to `FIRST_RUNS`.
  */
 const known = new WeakMap<object, Recent<boolean>>();
 
 /**
  * Returns those of `defaults` that differ between runs of the schema, which it runs again to find out. `defaults` are
- * what one run has added to `stored`. Defaults that look like a time count too. A write must store all these, or they
- * would change on each read.
+ * what one run has added to `stored`. Defaults that look like a time count too, and so do all defaults with the same
+ * field name as one that varies. A write must store all these, or they would change on each read.
  */
 export function* varyingAmong(
   defaults: readonly Default[],
