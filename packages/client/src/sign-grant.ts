@@ -29,7 +29,7 @@ export interface GrantOptions {
    * that token has the permission too.
    */
   readonly allow: readonly GrantEntry[];
-  /** How often and how much the user may write. */
+  /** Limits on the user's writes per second, and on the size of each value. Each node enforces them separately. */
   readonly limits?: GrantLimits | undefined;
 }
 

@@ -14,8 +14,8 @@ import { secondsOf, type Duration } from "../base/durations.js";
 /** The settings that `configure` changes. Those that are left out remain unchanged. */
 export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts" | "schema"> & {
   /**
-   * The JSON Schema that the nodes enforce on every write, or a schema object that can give one, such as Zod's. `null`
-   * removes it.
+   * A JSON Schema, or a schema object that can give one, such as Zod's. The nodes reject a client's write that adds a
+   * violation of it, but a merge of valid writes can still violate it. `null` removes it.
    */
   readonly schema?: JsonSchema | StandardJSONSchemaV1 | null | undefined;
   /**

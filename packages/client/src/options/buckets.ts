@@ -25,7 +25,8 @@ export interface ResolveOptions<T> extends ReadOptions {
 export interface UpdateOptions<T> extends ReadOptions {
   /**
    * With `true`, the call rejects with the code `not-found` if the key has no value, instead of creating it. This holds
-   * even for documents with the option `initial`, which would otherwise stand in for the missing value.
+   * even for documents with the option `initial`, which would otherwise stand in for the missing value. Only in a
+   * strongly consistent bucket does it also protect against a concurrent delete.
    */
   readonly ifExists?: boolean | undefined;
   /** How many replicas must store the new value durably. */
@@ -46,9 +47,9 @@ export interface UpdateOptions<T> extends ReadOptions {
 export interface PatchOptions
   extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
   /**
-   * With `true`, the patch is always treated as a JSON Merge Patch, which lists the fields to set. That holds even if
-   * it has a field called `increment`, `add`, `remove` or `set`, which could otherwise be taken for an operation, or if
-   * it is not an object. Set this for patches that come from your users.
+   * With `true`, the patch is always treated as a JSON Merge Patch, which lists the fields to set. Otherwise, an object
+   * in a field called `increment`, `add`, `remove` or `set` may be taken for an operation. Set this for patches that
+   * come from your users.
    */
   readonly mergePatch?: boolean | undefined;
 }
@@ -80,8 +81,8 @@ export interface CursorOptions {
 export interface UnreadableOptions {
   /**
    * Called for each item on which the codec, the schema or the resolver fails. If it returns a promise, the list waits
-   * for it. Without this option, the list yields all other items, and then throws an error that has the skipped items
-   * in `unreadable`.
+   * for it. Without this option, the list yields all other items, and then throws an error that has the first 100
+   * skipped items in `unreadable`.
    */
   readonly onUnreadable?: ((item: Unreadable) => unknown) | undefined;
 }
@@ -114,7 +115,10 @@ export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<
 
 /** Defaults for all calls of a bucket. */
 export interface BucketDefaults {
-  /** Milliseconds for each call including its retries (default 5,000). */
+  /**
+   * Milliseconds for each call including its retries. The default is the option `timeout` of `connect`, or else 5,000,
+   * which grows on a slow connection to a URL.
+   */
   readonly timeout?: Duration | undefined;
   /**
    * How many replicas must respond to a read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration
@@ -129,7 +133,7 @@ export interface BucketDefaults {
    */
   readonly sloppy?: boolean | undefined;
   /**
-   * When a read has had no response for this many milliseconds, the client also sends it to a second node (a hedged
+   * When a `get` has had no response for this many milliseconds, the client also sends it to a second node (a hedged
    * read). This shortens the slowest reads, and adds some load.
    */
   readonly hedge?: Duration | undefined;
@@ -142,7 +146,7 @@ export interface BucketDefaults {
   /**
    * With `true`, the first call through this bucket object configures the bucket as ordered, so that it supports sort
    * keys and range queries. Unless the bucket is ordered already, that requires that it is empty, and that the token
-   * has the `configure` permission.
+   * has the `configure` permission. Otherwise the bucket stays unordered, and calls with a sort key fail.
    */
   readonly ordered?: boolean | undefined;
 }

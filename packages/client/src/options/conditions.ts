@@ -1,7 +1,7 @@
 /**
- * Interprets the options `context` and `ifVersion`, by which a write says which read it is based on. Programs write `{
- * context: found?.context }`, so an option that is present but undefined says that the read found nothing. It never
- * means "no condition" (I1683).
+ * Interprets the options `context` and `ifVersion`, by which a write says which read it is based on. Programs pass
+ * `found?.context`, so an option that is present but undefined says that the read found nothing. It never means "no
+ * condition" (I1683).
  */
 import { withoutReadName } from "../base/results/read-names.js";
 import { copyOfOptions } from "./known-options.js";

@@ -1,6 +1,6 @@
 /**
  * The options and results of a strongly consistent bucket's calls. They have no quorums and no contexts, because every
- * call needs a majority, and a key has only one version.
+ * read and write of a key needs a majority of its replicas, and a key has only one version.
  */
 import type { Trace } from "@kvorum/core/client";
 import type {
@@ -36,8 +36,9 @@ export interface Versioned<T> extends VersionWritten {
 }
 
 /**
- * The options of `kv.consistentBucket`. The first call on the bucket makes it strongly consistent, if it is not yet. If
- * that call has a sort key, the bucket also becomes ordered, even without the option `ordered`.
+ * The options of `kv.consistentBucket`. The first call on the bucket makes it strongly consistent, if it is not yet.
+ * That requires an empty bucket and the `configure` permission. If the call that makes it so has a sort key, the bucket
+ * also becomes ordered, even without the option `ordered`.
  */
 export interface ConsistentBucketOptions<T, In = never, Index extends string = string>
   extends

@@ -18,11 +18,15 @@ export interface DocumentsOptions<T, In = unknown, Index extends string = string
 
 /** A JSON value whose concurrent versions were merged when it was read. */
 export interface Document<T> {
-  /** The merged value. Where there is a conflict, it has the newest of the conflicting values. */
+  /**
+   * The merged value. Where there is a conflict, it has the newest of the conflicting values, but a concurrent delete
+   * never hides the document. If the schema rejects the merged value, this is the newest version that it accepts.
+   */
   readonly value: T;
   /**
-   * The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. If
-   * the schema rejects the merged value, there is instead one conflict for the whole document.
+   * The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule resolves. A
+   * delete that was concurrent with a change is a conflict at the path `""`, which stands for the whole document. If
+   * the schema rejects the merged value, the only conflict is at that path.
    */
   readonly questions: readonly Question<T>[];
   /**
@@ -55,9 +59,10 @@ export interface SaveBase {
 
 export interface BaseOption {
   /**
-   * The result of the read or write that this write is based on, to be passed instead of its `context`. It includes the
-   * value that was edited, so the nodes can tell exactly what the program has changed, even if they no longer have that
-   * version. If the option is present but undefined, the read found nothing.
+   * The result of the read or write that this write is based on, to be passed instead of its `context`. It normally
+   * includes the value that was edited, so the nodes can tell exactly what the program has changed, even if they no
+   * longer have that version. Only its context is used if the schema is asynchronous, or hides or changes a part of the
+   * stored value. If the option is present but undefined, the read found nothing.
    */
   readonly base?: SaveBase | null | undefined;
 }

@@ -44,8 +44,8 @@ export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" 
 }
 
 /**
- * The content type that a codec gives a new value. A codec in plain JavaScript, such as a library's `{ encode, decode
- * }`, may declare none, and gets the default.
+ * The content type that a codec gives a new value. A codec in plain JavaScript may have only `encode` and `decode`, and
+ * its values then get `application/octet-stream`.
  */
 export function ownTypeOf({ contentType }: { readonly contentType?: string | undefined }): string {
   return contentType ?? DEFAULT_CONTENT_TYPE;

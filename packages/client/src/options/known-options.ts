@@ -2,7 +2,8 @@
  * Handles options that a call does not support. Plain JavaScript may pass such options, from a typo or from another
  * store's API. A write that ignored one could overwrite a value, or never let it expire, so the write fails (I1735). So
  * do the calls that set the defaults of writes, such as `kv.bucket`. A read only warns, because a program may pass one
- * object to its reads and its writes. But a read fails too if the option would have changed its result.
+ * object to its reads and its writes. But a read fails too if the program seems to rely on the option, for example to
+ * select keys or to get a fresh value.
  */
 import { quorumProblem, type QuorumArg, changeNames } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -19,8 +20,9 @@ import { CALLS, type CallName } from "./calls.js";
  */
 const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
 /**
- * The options that decide which keys a list or a watch returns. If such a call is given one of them that it does not
- * support, or a misspelling of one, it fails instead of only warning, because it would return the wrong keys.
+ * The options that decide which keys a list or a watch returns. If a call that takes `prefix` is given one of them that
+ * it does not support, or a misspelling of one that it does, it fails instead of only warning, because it would return
+ * the wrong keys.
  */
 const SELECTING = ["key", "prefix", "start", "end", "reverse", "equal", "cursor", "limit"];
 
@@ -72,7 +74,8 @@ export function refuseUnknown(
 /**
  * Checks the options of a read, and warns once about each that is neither in `list`, the options that the call
  * supports, nor in `harmless`, those that it may silently ignore.
- * @throws ValidationError if the program seems to rely on such an option to select keys, or to get a fresh value.
+ * @throws ValidationError if such an option seems to select the keys of a list or a watch (`SELECTING`), or to be meant
+ * as `r`, like `consistentRead`.
  */
 export function warnOfUnknown(
   call: string,
@@ -168,8 +171,8 @@ export function refuseUnknownOfEntry(entry: object): void {
 const conditionsOfOperations = { get: [], put: ["context", "base", "ifAbsent"], delete: ["context", "base"] };
 
 /**
- * Rejects unsupported conditions in one operation of an eventually consistent bucket's `batch`. This check is stricter
- * than that of the `get` or `delete` which then executes the operation.
+ * Rejects unsupported conditions in one operation of an eventually consistent bucket's `batch`. Otherwise some would be
+ * silently ignored, such as a `context` in a `get`.
  * @throws ValidationError
  */
 export function refuseConditionsOfOperation(operation: { readonly op: "get" | "put" | "delete" }): void {

@@ -59,8 +59,8 @@ const SHARED = {
 } satisfies Record<string, Check>;
 
 /**
- * The checks for the options whose values are validated only in the calls that support them, by option name. A read
- * ignores the options of other calls, whatever their values are.
+ * The checks for the options whose values are validated only in the calls that support them, by option name. So a read
+ * that is given one of these options, and does not support it, never fails because of its value.
  */
 const OWN = {
   expires: (value) => expiresProblem(value as number),
@@ -125,8 +125,8 @@ export function checkOwnOptions(options: object, own: readonly string[]): void {
   for (const name in options) {
     const check = ownChecks.get(name);
     if (check === undefined || !own.includes(name)) continue;
-    // Skip the check for strings in a `find`, which is recognized by its option `equal`. Its `start` and `end` may be
-    // any value that an index can hold, and calls/find.ts checks them.
+    // In a `find`, which is recognized by its option `equal`, `start` and `end` need not be strings. They may be any
+    // value that an index can hold, and calls/find.ts rejects other values.
     if (check === isText && own.includes("equal")) continue;
     const value = (options as Record<string, unknown>)[name];
     const problem = value === undefined ? undefined : check(value, name);

@@ -9,8 +9,9 @@ export class ClientState {
   readonly editors = new OpenEditors();
   readonly yjsBuckets = new YjsBuckets();
   /**
-   * The warnings already given about a live query of one bucket that also reads another bucket, whose changes it does
-   * not watch. Each entry is the two bucket names, so that the warning is given only once for each pair.
+   * The warnings already given about a live query that reads keys whose changes it does not watch, and whose result can
+   * therefore be stale. Each entry names the query's bucket and the bucket of those keys, so that the warning is given
+   * only once for each pair.
    */
   readonly unfollowed = new Set<string>();
   /**

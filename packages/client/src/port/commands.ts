@@ -82,7 +82,7 @@ export function putCommandOf(
   // A put is *blind* if it is based on nothing: its context is empty, it is no patch, document write or strongly
   // consistent write, and it does not replace this client's own earlier writes. Unless the caller has given a change
   // record, it is sent with an empty one, because a node of release 0.6 would treat a put without any change record as
-  // the first update of a key.
+  // the first update of a key, and would add its counters to those of concurrent writes instead of setting them.
   const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   const operation = aged(operationOf(primitives, named, options), options);

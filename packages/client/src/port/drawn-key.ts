@@ -12,8 +12,8 @@ export class DrawnKey {
   #isFixed = false;
 
   /**
-   * Calls `send` with the current idempotency key, for one attempt. If that fails, the error decides whether the next
-   * attempt gets a new key.
+   * Calls `send` with the current idempotency key, for one attempt. The next attempt gets a new key only if this one
+   * fails with `quorum-not-met`, and no attempt so far can have taken effect.
    */
   async use<T>(send: (idempotencyKey: string) => Promise<T>): Promise<T> {
     try {

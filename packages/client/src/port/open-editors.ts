@@ -74,7 +74,8 @@ export class OpenEditors {
 
   /**
    * Closes the client's open document editors, and then calls `close`, which closes the client. It waits for the
-   * editors only if any has unsaved changes, and rejects after `close` if those could not be saved.
+   * editors only if any has unsaved changes, and rejects after `close` if those could be neither saved nor kept on the
+   * device (option `offline`).
    */
   async closeBefore(close: () => Promise<void>): Promise<void> {
     const own = [...this.#open];

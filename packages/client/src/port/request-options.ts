@@ -21,8 +21,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    */
   readonly limitMs?: number | undefined;
   /**
-   * True if the program has set no timeout, so that `timeoutMs` is what remains of the default one. `timeoutMs` may
-   * then be extended by the time that the network takes.
+   * Says that `timeoutMs` is what remains of the default timeout, and not of one that the program has set. It may then
+   * be extended by the time that the network takes. Only the calls on documents set this.
    */
   readonly mayGrow?: boolean | undefined;
   /**
@@ -71,15 +71,16 @@ export interface HedgeOptions extends CallOptions {
 
 export interface KindOptions {
   /**
-   * Whether the key is in a strongly consistent bucket. The members reject the request if this does not match the
-   * bucket.
+   * Whether the key is in a strongly consistent bucket. The members reject a get, a put or a delete if this does not
+   * match the bucket.
    */
   readonly consistent?: boolean | undefined;
 }
 
 export interface TransactOptions extends CallOptions {
   /**
-   * Identifies the transaction across retries. A transaction that writes is only retried if it has an idempotency key.
+   * Identifies the transaction across retries, so that it takes effect only once. A transaction that writes needs this
+   * or `drawnKey`, because `RetryingTransport` retries it even if an attempt may have taken effect.
    */
   readonly idempotencyKey?: string | undefined;
   /**
@@ -113,16 +114,24 @@ export interface GetOptions
  */
 export interface DeleteOptions
   extends CallOptions, KindOptions, Pick<buckets.DeleteOptions, "w" | "sloppy" | "idempotencyKey" | "purge"> {
-  /** The context of the read that this write is based on: the write replaces exactly the versions that it covers. */
+  /**
+   * The context of the read that this write is based on: the write replaces the versions that it covers. A delete with
+   * an empty context, or none, removes all versions that a quorum read finds. For a write with `document`, the context
+   * says which versions the writer has edited.
+   */
   readonly context?: Uint8Array | undefined;
   /** 16 unique bytes that serve as the idempotency key, for callers that generate one for each write. */
   readonly operationId?: Uint8Array | undefined;
   /**
-   * The number of this attempt of the write, starting at 1. With 1, the coordinator knows that there was no earlier
-   * attempt, and need not look for one.
+   * The number of this attempt of the write, starting at 1. A retry keeps the number 1 while no earlier attempt can
+   * have taken effect. With 1, the coordinator need not ask the other owners whether they have applied the write
+   * already.
    */
   readonly attempt?: number | undefined;
-  /** For a retry: the milliseconds since the first attempt began. It is undefined if that is not known. */
+  /**
+   * For a retry: the milliseconds since the first attempt began. It is undefined if that is not known. If a strongly
+   * consistent key has lost old deduplication records, this can show that the write's own is not among them.
+   */
   readonly ageMs?: number | undefined;
   /**
    * For a strongly consistent key: writes only if its value has this version. With `*`, it writes only if the key has
@@ -151,8 +160,9 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    */
   readonly rules?: MergeRules | undefined;
   /**
-   * Marks the write as a *touch*, which stores the same value again with a new expiry, and loses to a concurrent write
-   * or delete. `touchOf` creates these bytes.
+   * Marks the write as a *touch*, which stores the same value again, normally to change its expiry. A concurrent delete
+   * of that value removes the touch too. The value also keeps its original timestamp, so it does not win over a newer,
+   * concurrent write. `touchOf` creates these bytes.
    */
   readonly touch?: Uint8Array | undefined;
   /**
@@ -169,12 +179,13 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly group?: PutGroup | undefined;
 }
 
-/** The puts of one `putMany`, which have different keys. */
+/** What the puts of one `putMany` share. */
 export interface PutGroup {
   /**
-   * Whether the puts should be sent in batches, with many values in one message. It becomes false once a member has
-   * stored fewer than half of a batch's values, for example because their keys already exist. The client must send the
-   * others again one by one.
+   * Whether the puts should be sent in batches, with many values in one message. It is false from the start if there
+   * are few puts, or a key occurs twice. It becomes false once a member has stored fewer than half of a batch's values,
+   * for example because their keys already exist. Each value that a batch has not stored must be sent again as a single
+   * put.
    */
   isWorthwhile: boolean;
 }
@@ -182,7 +193,8 @@ export interface PutGroup {
 export interface WriteResult {
   /**
    * The causal context for a following write. After a plain put, it covers this write and the versions that it has
-   * replaced, but no concurrent sibling. After a patch, it also covers the versions that the owner has read.
+   * replaced, but no concurrent sibling. After a patch, it also covers the versions that the owner has read. It is
+   * empty for a strongly consistent key.
    */
   readonly context: Uint8Array;
   /** The number of concurrent values (siblings) that the coordinator has for the key after the write. */
@@ -196,7 +208,7 @@ export interface WriteResult {
    * plain put does not.
    */
   readonly expires?: number | undefined;
-  /** After a write of a document: the key's new state with all its versions, as a read would return it. */
+  /** After a put with the option `document`: the key's new state with all its versions, as a read would return it. */
   readonly after?: ReadResult | undefined;
   readonly quorum: QuorumReport;
   /** The trace of the request, if it had the option `explain`. */

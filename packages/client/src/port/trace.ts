@@ -1,6 +1,6 @@
 /**
- * Publishes each request on a `diagnostics_channel`, at its start and at its end. Without a subscriber this costs
- * nothing (docs/reference/tracing.md).
+ * Publishes each request on a `diagnostics_channel`, at its start and at its end, except those of watches and
+ * subscriptions. Without a subscriber this costs nothing (docs/reference/tracing.md).
  */
 import type { BucketEdit, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { tracer } from "#platform";

@@ -92,8 +92,8 @@ export interface RangePage {
 }
 
 /**
- * Every call rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not modify the
- * bytes that they pass until the call has settled.
+ * A call that fails rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not
+ * modify the bytes that they pass until the call has settled.
  */
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */

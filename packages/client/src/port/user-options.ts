@@ -10,8 +10,8 @@ export interface CallOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Milliseconds for the whole call including its retries. The default is 5,000, or more over a slow connection to a
-   * URL.
+   * Milliseconds for the whole call including its retries. The default is the `timeout` with which the bucket was
+   * opened, or else that of `connect`. Without either it is 5,000, or more over a slow connection to a URL.
    */
   readonly timeout?: Duration | undefined;
 }
@@ -30,8 +30,8 @@ export interface ExplainOptions {
 
 export interface ReadOptions extends CallOptions, ExplainOptions {
   /**
-   * How many replicas must respond to the read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration
-   * in the cluster.
+   * How many replicas must respond to the read: a number, `one`, `quorum` or `all`. Default: the `r` with which the
+   * bucket was opened, or else its configuration in the cluster.
    */
   readonly r?: QuorumArg | undefined;
   /**
@@ -62,14 +62,17 @@ export interface WriteOptions extends CallOptions, ExplainOptions {
   readonly context?: string | undefined;
   /**
    * Identifies the write. If the same idempotency key is sent again within ten minutes, even by another process or over
-   * HTTP, the write is applied only once. You need this only for your own retries, because the client generates a key
-   * for its automatic ones.
+   * HTTP, the write is applied only once. SPEC.md lists the exceptions, such as a retry on the other side of a network
+   * partition. You need this only for your own retries, because the client generates a key for its automatic ones.
    */
   readonly idempotencyKey?: string | undefined;
 }
 
 export interface DeleteOptions extends WriteOptions {
-  /** Also erases the key's history, on every node and at linked sites. The key need not have a value. */
+  /**
+   * Also erases the key's history, which can still have overwritten or conflicting values, on every node and at linked
+   * sites. The key need not have a value.
+   */
   readonly purge?: boolean | undefined;
 }
 
@@ -79,7 +82,11 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
    * succeed, and their values then become siblings.
    */
   readonly ifAbsent?: boolean | undefined;
-  /** Seconds until the value expires on all replicas; 0: never. Default: the bucket's configuration in the cluster. */
+  /**
+   * Seconds until the value expires on all replicas; 0: never. Default: the `ttl` with which the bucket was opened, or
+   * else its configuration in the cluster. A patch, and a document's put that is based on a read, keep the value's
+   * expiry instead of using that configuration.
+   */
   readonly ttl?: Duration | undefined;
   /** When the value expires, in milliseconds since the epoch; instead of `ttl`. */
   readonly expires?: number | undefined;
@@ -88,6 +95,9 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
    * covers. Without a context it replaces this client's own earlier writes of the key, and nothing that others wrote.
    * If it is present but `undefined` or `null`, the read found nothing: the write replaces nothing, and becomes a
    * sibling of what is there. So you can pass `found?.context`.
+   *
+   * In `kv.documents`, a put with a context applies only its changes since that read, and a put without one replaces
+   * the current value.
    */
   readonly context?: string | null | undefined;
 }
@@ -100,7 +110,7 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
 export interface BucketModel<Index extends string = string> {
   /**
    * Merge rules by path, such as `{ "/stock": "sum" }`. If the bucket already has a different rule for a path, the
-   * bucket's rule applies, and the client warns.
+   * bucket's rule applies to reads. The client then warns, and rejects writes that change that path.
    */
   readonly merge?: MergeRules | undefined;
   /**

@@ -22,8 +22,8 @@ export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
 }
 
 /**
- * The editor's properties at this render. Its functions keep their identity until the key changes, and always act on
- * the document of the key that they were created for.
+ * The editor's properties at this render. Its functions keep their identity until the key, the bucket or the client
+ * changes, and always act on the document of the key that they were created for.
  */
 export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored" | "isKept"> {
   /**
@@ -31,14 +31,17 @@ export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "er
    * @throws ValidationError while `status` is `loading`, and after the editor has closed.
    */
   readonly set: (value: T | ((current: T) => T)) => void;
-  /** Saves at once, and resolves when the changes so far are stored. */
+  /**
+   * Saves at once, and resolves when the changes so far are stored in the cluster. During an outage it keeps waiting,
+   * and after any other error of a save it rejects.
+   */
   readonly flush: () => Promise<void>;
   /**
    * Call it after the error `outcome-unknown`, to save the changes as a new write. If the earlier save was stored after
    * all, they are applied twice.
    */
   readonly saveAgain: () => void;
-  /** Drops the unsaved changes. */
+  /** Drops the unsaved changes. A save that was already sent may still take effect. */
   readonly discard: () => void;
 }
 

@@ -24,14 +24,20 @@ export interface ListEditorState<T> extends Pick<ListEditor<T>, "items" | "statu
   /** Sets an item's value, or computes it from the current one if you pass a function. */
   readonly set: (sort: string, value: T | ((current: T | undefined) => T)) => void;
   readonly delete: (sort: string) => void;
-  /** Saves at once, and resolves when the changes so far are stored. */
+  /**
+   * Saves at once, and resolves when the changes so far are stored in the cluster. During an outage it keeps waiting,
+   * and after any other error of a save it rejects.
+   */
   readonly flush: () => Promise<void>;
   /**
    * Call it after an item's error `outcome-unknown`, to save its changes as a new write. If the earlier save was stored
    * after all, they are applied twice.
    */
   readonly saveAgain: (sort: string) => void;
-  /** Drops the unsaved changes of an item, or without `sort` those of all items. */
+  /**
+   * Drops the unsaved changes of an item, or without `sort` those of all items. A save that was already sent may still
+   * take effect.
+   */
   readonly discard: (sort?: string) => void;
 }
 

@@ -47,13 +47,13 @@ const OPERATIONS: readonly FaultyOperation[] = ["get", "put", "delete", "list", 
 
 /**
  * Selects the requests that fail, how many, and how. Of `operation`, `bucket`, `key` and `sort`, one that is not set
- * matches every request.
+ * matches every request. Requests that read or change a bucket's settings, or delete a bucket, never fail.
  */
 export interface Fault {
   /**
    * The kind of request that fails. Each read of `kv.transaction` counts as a `get`, and its final write as a `commit`;
-   * they match if any of their keys does. A page of a range counts as a `list`. A request of a subscription counts as a
-   * `watch`.
+   * they match if any of their keys does. A page of any list, including a range or a find, counts as a `list`. A
+   * request of a subscription counts as a `watch`.
    */
   readonly operation?: FaultyOperation;
   readonly bucket?: string;

@@ -85,8 +85,8 @@ export class Declaration extends BucketKinds {
   #life = -1;
   /**
    * The error that kept the client from adding the declared rules and indexes that the bucket lacks, such as a missing
-   * permission. It is set only for a permanent error, and calls that need one of those rules or indexes then fail with
-   * it.
+   * permission. It is set only for a permanent error, and each call that needs one of those rules or indexes then tries
+   * to add them again, and fails if that is refused too.
    */
   #refusal: KvorumError | undefined;
   /**
@@ -117,7 +117,8 @@ export class Declaration extends BucketKinds {
   /**
    * Reads the bucket's settings, and adds the declared rules and indexes that are missing. One that an operator has
    * removed since this object's first use is not added again, unless the whole bucket was deleted.
-   * @throws KvorumError if the bucket still lacks what the call needs.
+   * @throws KvorumError if what the call needs could not be added, or if the bucket defines the call's index
+   * differently.
    */
   async prepare(need: Need, deadline: Deadline): Promise<void> {
     await this.ensure(this.bucket, false, deadline);

@@ -1,7 +1,7 @@
 /**
- * Implements the options `merge` and `indexes`, by which a program declares a bucket's merge rules and indexes. A
- * request waits until the bucket has those that it needs. They are added again if the bucket was deleted and is then
- * reused (I1200, I1203).
+ * Implements the options `merge` and `indexes`, by which a program declares a bucket's merge rules and indexes. The
+ * first request waits while the client adds those that the bucket lacks. They are added again if the bucket was deleted
+ * and is then reused (I1200, I1203).
  */
 import {
   applyPatch,
@@ -91,8 +91,9 @@ export class DeclaringTransport extends PreparingTransport {
   }
 
   /**
-   * Sends the declared definition of the index with the query, so that the member can check it against the bucket's. An
-   * operator may change the index at any time.
+   * Sends the declared definition of the index with the query, so that the member rejects the query if the bucket
+   * defines that index differently. The client's own check at first use is not enough, because an operator may change
+   * the index at any time.
    */
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     const { index } = query;

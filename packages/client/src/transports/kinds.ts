@@ -1,6 +1,7 @@
 /**
  * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
- * when the client first uses it. If the bucket is deleted later, only a write gives it that kind again (I552).
+ * when the client first uses it. If the bucket is deleted later, a write gives it that kind again, but a read normally
+ * does not (I552).
  */
 import { KvorumError, TimeoutError } from "../base/errors.js";
 import { isPassing } from "../base/retryable.js";
@@ -45,7 +46,8 @@ export abstract class BucketKinds {
 
   /**
    * Gives the bucket the kind that the program has asked for, such as ordered, but only if this client has not used the
-   * bucket before. So unlike {@link ensure}, it never recreates a bucket that was deleted.
+   * bucket before. So unlike {@link ensure}, it does not recreate a deleted bucket, as long as that is listed in
+   * `used`.
    */
   async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
@@ -98,9 +100,8 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Reads the bucket's settings, and changes them if they are not what the program has asked for. An implementation
-   * that adds the bucket to `known` and `used` is not called again by `ensure` and `ensureOnce` while those entries
-   * remain.
+   * Reads the bucket's settings, and changes them if they are not what the program has asked for. To avoid repeating
+   * that, it may add the bucket to `known`, which `ensure` then skips, and to `used`, which `ensureOnce` then skips.
    */
   protected abstract create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void>;
 }

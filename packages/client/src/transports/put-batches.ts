@@ -1,8 +1,8 @@
 /**
  * Writes many small values in few messages, for `kvorum import`. That costs the client and the member a fraction of
- * what single puts would (decision 36). If a member cannot store a value from a batch, or the batch gets no response,
- * the value is sent again as a single put. That has the same operation ID, so that the cluster recognizes it as a retry
- * if the batch did store the value.
+ * what single puts would (decision 36). A batch only creates new keys. If a member has not stored a value from it, or
+ * the batch gets no response, the value is sent again as a single put. That has the same operation ID, so that the
+ * cluster recognizes it as a retry if the batch did store the value.
  */
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core/client";
 import { OverloadedError } from "../base/errors.js";
@@ -17,8 +17,8 @@ import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "../connection/ask-put
 /** One batch has at most this many values. */
 const VALUES_MAX = 256;
 /**
- * The timeout of one batch of puts. It is generous, because a member writes a batch only if much of the request's
- * timeout is still left.
+ * The timeout of one batch of puts. It is generous, because a member allows the batch's writes only half of the time
+ * that is left, and the values that miss that must be sent again as single puts.
  */
 const TIMEOUT_MS = 10_000;
 /**
@@ -48,8 +48,8 @@ export interface PutBatchesOptions<T> {
   readonly bucket: string;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged">;
   /**
-   * Called once for each value, with the `item` that was passed to {@link PutBatches.add}. `error` is why the value was
-   * not stored, or undefined if it was.
+   * Called once for each value, with the `item` that was passed to {@link PutBatches.add}. `error` is undefined if the
+   * value was stored, and otherwise the error with which its write has failed.
    */
   readonly onEnd: (item: T, error: unknown) => void;
 }

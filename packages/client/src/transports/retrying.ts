@@ -1,7 +1,8 @@
 /**
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause,
- * until the call's deadline. Every write has an idempotency key, by which the nodes recognize a retry and do not apply
- * it a second time (I72). SPEC.md lists the exceptions, such as a network partition.
+ * until the call's deadline. Watches and subscriptions are left to retry by themselves. Every write has an idempotency
+ * key, by which the nodes recognize a retry and do not apply it a second time (I72). SPEC.md lists the exceptions, such
+ * as a network partition.
  */
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
@@ -255,8 +256,9 @@ export class RetryingTransport extends TransportAround {
         // Give up if the call is far past its timeout. The machine may have been suspended during the pause, perhaps
         // for longer than the cluster keeps the write's deduplication record. A retry could then apply the write twice.
         if (spentMs > call.timeoutMs + PAUSE_MAX_MS) throw error;
-        // `ageMs` tells the coordinator how long ago the write's first attempt began. That is known only if this call
-        // has made the first attempt. A caller's own idempotency key may have been used at any earlier time.
+        // `ageMs` tells the coordinator how long ago the write's first attempt began, so that the loss of older
+        // deduplication records need not fail the retry of a strongly consistent write. The age is known only if this
+        // call has made the first attempt. A caller's own idempotency key may have been used at any earlier time.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
@@ -308,7 +310,7 @@ function pauseAfter(error: KvorumError, attempt: number): number {
 
 /**
  * Builds the error of the whole call from the error of its last attempt. Its `effect` is `unknown` if any attempt may
- * have arrived, and a TimeoutError reports the timeout of the whole call.
+ * have taken effect, and a TimeoutError reports the timeout of the whole call.
  */
 function said(error: KvorumError, mayHaveArrived: boolean, { wait, timeoutMs }: CallTime): KvorumError {
   const effect = mayHaveArrived ? "unknown" : error.effect;

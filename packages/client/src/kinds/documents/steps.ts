@@ -37,10 +37,11 @@ import { documentOf, valueIn, viewOf, type View } from "./view.js";
  */
 const FRAME_SPARE_BYTES = 256 * 1024;
 /**
- * An editor keeps a document open, and saves the program's changes in the background. Soon after a read or an earlier
- * save, it sends the versions that it has edited only if the owner lacks them and asks for them. In a web page that is
- * unloading, it could not respond to that, so it sends them with the save, if they have at most this many bytes. Larger
- * ones could keep the page from sending its remaining values before it is gone.
+ * The largest state of a key, in bytes, that an editor's save includes unasked while its web page is unloading. An
+ * editor keeps a document open, and saves its changes in the background. The owner needs the state that was edited to
+ * tell what a save has changed, but soon after a read it normally has that state, and otherwise asks for it. An
+ * unloading page could no longer respond. Larger states are still left out, because they could keep the page from
+ * sending its remaining values in time.
  */
 const LAST_STATE_BYTES_MAX = 4 * 1024;
 
@@ -164,8 +165,7 @@ export class DocumentSteps<T> implements Target<T> {
    * Sends one save of an editor, the object that keeps a document open and writes its changes in the background.
    * `isRecent` says that the state which the save edits was the newest a moment ago, so the owner probably still has
    * it. The save is then sent without that state, and sent again with it only if the owner asks for it (I1253). The
-   * exceptions are a save that starts from the option `initial`, and one with a small state from a page that is
-   * unloading.
+   * exceptions are a save that creates the document, and one with a small state from a page that is unloading.
    */
   async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
     const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
@@ -207,7 +207,10 @@ export class DocumentSteps<T> implements Target<T> {
     await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
   }
 
-  /** Turns a read into the result of `get`, and remembers the read for a later write with its context. */
+  /**
+   * Turns a read into the result of `get`. It also caches the read's versions, because a later put with its context
+   * sends them along, so that the owner can tell what that put has changed.
+   */
   foundOf(
     read: ReadResult,
     deadline: Deadline,

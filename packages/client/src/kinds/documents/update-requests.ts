@@ -1,6 +1,8 @@
 /**
- * The two requests of a document's `update`: a read, and a write. The key's first replica rejects the write if it has a
- * version that the read did not return, and the update then runs again (I621, I634).
+ * The two requests of a document's `update`: a read, and a write. The owner normally rejects the write if the key has a
+ * version that the read did not return, and the update then runs again (I621, I634). In some cases the write is merged
+ * with that version instead, as during a network partition, or if an earlier attempt of the write has an unknown
+ * outcome.
  */
 import { afterPatch } from "../plain/patch.js";
 import { JSON_TYPE } from "../../values/codecs/json-codec.js";
@@ -23,7 +25,7 @@ export class DocumentRequests implements Requests {
   /**
    * The key and context of this update's last read, if that read was retried or followed a lost race, in which another
    * write came between the update's read and its write. After such a read the owner makes other updates of the key wait
-   * until this one has sent its write, so `release` must tell it if no write follows.
+   * until this one has sent its write, or a timeout has passed. So `release` tells the owner if no write follows.
    */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 

@@ -1,6 +1,7 @@
 /**
- * Validates a patch against the bucket's schema, which the cluster does not know. The client applies the patch itself
- * to the value that a read returns, and runs the schema on the result before anything is written (I632, I1190).
+ * Validates a patch against the schema with which the program has opened the bucket, and which only the client knows.
+ * The client applies the patch itself to the value that a read returns, and runs the schema on the result before
+ * anything is written (I632, I1190).
  *
  * A patch's *start* is the value to which it must be applied: the stored value, after the schema's migration and with
  * the defaults that the patch needs.
@@ -40,7 +41,10 @@ export type Typed = Pick<Held, "bytes" | "contentType">;
 export interface PatchBody {
   readonly bytes: Uint8Array;
   readonly type: PatchType;
-  /** The caller has asked for a JSON Merge Patch, and so knows that `null` removes a field. */
+  /**
+   * Whether the caller has asked for a JSON Merge Patch (the option `mergePatch`). Such a caller knows that `null`
+   * removes a field, so error messages need not explain that.
+   */
   readonly isExplicit: boolean;
 }
 
@@ -218,7 +222,7 @@ function checked<T>(
 /**
  * Returns advice to append to a schema's error, if that is about a field which the patch has set to `null`. In a merge
  * patch, `null` removes the field. The schema then only reports that the field is missing, which would puzzle the
- * caller.
+ * caller. A caller that has set the option `mergePatch` gets no advice.
  */
 function adviceOnNull(patch: PatchBody, cause: unknown): string {
   const names = cause instanceof SchemaIssues ? partsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;

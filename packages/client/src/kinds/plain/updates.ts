@@ -118,8 +118,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       },
       // Decides which queued updates may use this read and share its write. The first must be the one that has read,
       // because another may have a different resolver. Further updates may join only if the read has a context, which
-      // it lacks if the key was never written. The reason is that all but the last update of a shared write return the
-      // read's context to their callers.
+      // it lacks if the key was never written. All but the last update of a shared write return the read's context to
+      // their callers, and would otherwise have none to return.
       admits: ({ requests }, isFirst) => (isFirst ? requests === this : version !== ""),
       write: (held, options, within) => this.write(key, basis, held, options, within),
     };

@@ -81,8 +81,9 @@ export class Versions<T> {
   }
 
   /**
-   * Caches a read whose context is given to the program, if the bucket's values are JSON or text. If the program writes
-   * with that context, the client computes the change record from the cached read.
+   * Caches a read whose context is given to the program, if the values are JSON or text, and the bucket has change
+   * records turned on. If the program writes with that context while the read is still cached, the client computes the
+   * change record from that read.
    */
   remember(basis: Basis): void {
     if (this.#isRecorded) rememberRead(basis);

@@ -1,6 +1,7 @@
 /**
  * Makes a bucket strongly consistent when a client first uses it through `consistentBucket`, and explains why if that
- * is not possible. If the bucket is deleted later, only a write creates it again (I552).
+ * is not possible. If the bucket is deleted later, a write or an update creates it again. Reads do not, except for a
+ * new watch that filters by sort key (I552).
  */
 import { consistentCommand } from "@kvorum/core/client";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../../transports/kinds.js";
@@ -71,7 +72,8 @@ export class ConsistentKinds extends BucketKinds {
   /**
    * Reads the bucket's settings to make sure that it is strongly consistent, and makes it so at the client's first use.
    * Unlike {@link confirm}, it does not create a bucket again that has been deleted since then. A bucket counts as
-   * deleted if it is no longer strongly consistent, and no key can be listed in it.
+   * deleted if it is no longer strongly consistent, and no key can be listed in it. After the first use, nothing is
+   * checked if the token may not read the settings.
    */
   async confirmUnlessDeleted(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) return this.ensure(bucket, isOrdered, deadline);

@@ -73,8 +73,8 @@ export class Registers<T> {
   ): Promise<O> {
     options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
-    // A range or a find need not read the bucket's settings again. Members reject a range in the wrong kind of bucket,
-    // and a find in a deleted bucket fails because its index is gone.
+    // A range or a find need not read the bucket's settings again to notice a deletion. A deleted bucket is not
+    // ordered, so members reject a range in it, and a find fails because its index is gone.
     const check = call === "keys" || call === "consistent entries" ? "confirmUnlessDeleted" : "ensureOnce";
     await at(this.name, this.kinds[check](this.name, isOrdered, this.deadline(options)));
     return { ...options, timeout: options.timeout ?? this.options.timeout };
