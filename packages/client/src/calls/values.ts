@@ -1,6 +1,6 @@
 /**
- * Applies a bucket's codec and resolver. If either fails, the error carries the key and the siblings, so that the
- * program can recover them.
+ * Applies a bucket's codec and resolver, and turns their failures into errors of the client. The error of a resolver
+ * carries the siblings, so that the program can recover them.
  */
 import { copyOf } from "#platform";
 import { namesOfPointer, pointerOf } from "@kvorum/core/client";
@@ -31,7 +31,8 @@ export interface Place<T> {
 }
 
 /**
- * Encodes a value for a write. `context` is the context or version of the read that the value comes from, if any.
+ * Encodes a value for a write. `context` is the context or version of the read that the value comes from, if any. If
+ * that read had to round a stored number, the codec can then restore its digits, or refuse to store it rounded.
  * @throws ValidationError `bad-value` if the codec rejects the value; then nothing was written.
  */
 export function encoded<T>(
@@ -49,8 +50,9 @@ export function encoded<T>(
 }
 
 /**
- * Like `encoded`, for a value that the program has made by editing the stored value `source`. With a schema, every part
- * that the program has not changed stays as it is stored there.
+ * Like `encoded`, for a value that the program has made by editing the stored value `source`. With a schema, the parts
+ * that the program has not changed normally stay as they are stored there. One exception is that the schema's defaults
+ * are written at the paths of merge rules and indexes (`pointersOf`).
  */
 export function encodedEdit<T>(
   place: Place<T>,
@@ -205,9 +207,9 @@ function siblingOf<T>({ dot, timestamp, expires, contentType, clock, origin }: R
 }
 
 /**
- * Merges several siblings into one value with `resolve`.
- * @throws ConflictError if the resolver leaves the choice to a person, ResolverError if it fails. Both carry the
- * siblings.
+ * Merges several siblings into one value with `resolve`. A KvorumError that the resolver throws passes unchanged.
+ * @throws ConflictError if the resolver leaves the choice to a person, ResolverError if it fails in another way. Both
+ * carry the siblings.
  */
 export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
   const { trouble } = read;

@@ -70,8 +70,8 @@ const FORBIDDEN_MAX_MS = 60_000;
 const OVER_SHARE_MAX_MS = 2_500;
 
 /**
- * Requests the next page of changes, without retries. The member may hold the request for `query.waitMs`, so that time
- * is added to the timeout.
+ * Requests the next page of changes. If that fails, it is up to the caller to retry. The member may hold the request
+ * for `query.waitMs`, so that time is added to the timeout.
  */
 export function nextPage(transport: Transport, query: WatchQuery, signal?: AbortSignal): Promise<ChangePage> {
   const timeoutMs = query.waitMs + sharedLimits.requestTimeoutMs;

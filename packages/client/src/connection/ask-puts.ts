@@ -9,9 +9,10 @@ export const VALUE_BYTES_MAX = 16 * 1024;
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**
- * Sends a batch of puts in one message, preferably to an owner of `partition`. The response says which values were
- * stored, and which must be sent again as single puts. A batch that may have arrived is never sent again as a whole,
- * because a member cannot tell a repeated batch from a new one.
+ * Sends a batch of puts in one message, preferably to an owner of `partition`. The response says of each value whether
+ * it was `stored`, was not written and must be sent as a single put (`alone`), or may have been written (`unknown`). A
+ * batch that may have arrived is never sent again as a whole, because a member cannot tell a repeated batch from a new
+ * one.
  */
 export function askPuts(
   session: ClientSession,

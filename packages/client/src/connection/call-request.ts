@@ -5,29 +5,32 @@ import type { RequestTrace } from "../port/trace.js";
 /** The message to send, where to route it, and how to recognize its response. */
 export interface CallRequest<T> {
   readonly message: Message;
-  /** The partition of the request's key. The router prefers that partition's owners to other members. */
+  /**
+   * The partition of the request's key, or `ANY_PARTITION` if any member will do. Over TCP, the router prefers that
+   * partition's owners to other members.
+   */
   readonly partition: number;
   /**
    * For a put or delete of an eventually consistent key, other than a document write: a hash of the key. Writes with
-   * the same hash that overlap in time go to the same member if possible, so that they replace each other instead of
-   * becoming siblings (`OverlappingWrites`).
+   * the same hash that overlap in time go to the same member if possible (`OverlappingWrites`). A write that is meant
+   * to replace this client's earlier ones could become their sibling at a member that has not received them yet.
    */
   readonly writtenKey?: number | undefined;
   /**
-   * Whether the request should go to the partition's first owner, however busy that owner is. That owner is usually the
-   * partition's proposer, to which the others would forward the request. For example, writes of strongly consistent
-   * keys set this, and so do the reads that begin an update. Transactions and watches set it to keep going to one
-   * member.
+   * Whether the request should go to the first available owner in the partition's preference list, however busy that
+   * owner is. That owner is usually the partition's proposer, to which the others would forward the request. For
+   * example, writes of strongly consistent keys set this, and so do the reads that begin an update. Transactions and
+   * watches set it to keep going to one member. It has no effect if the client connects to URLs.
    */
   readonly isForProposer?: boolean;
   /**
-   * Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow,
-   * because that one normally writes the partition's documents.
+   * Whether the request reads or writes a document. Over TCP, the router then prefers the first owner that is connected
+   * and not slow, because that one normally writes the partition's documents.
    */
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes
-   * with an idempotency key (I72).
+   * Whether the request may be sent again although an earlier attempt may have arrived (I72). That is so for reads, for
+   * writes with an idempotency key, and for requests that manage buckets and subscriptions.
    */
   readonly isRepeatable: boolean;
   /**
@@ -42,8 +45,9 @@ export interface Asked<T> {
   readonly question: CallRequest<T>;
   readonly timeoutMs: number;
   /**
-   * The longest that the call may take, in milliseconds. Up to this limit, `timeoutMs` is extended by the time that a
-   * slow network takes.
+   * Up to this many milliseconds in total, `timeoutMs` is extended by the time that a slow network takes, and by the
+   * time that the request is held back in the client. If this is missing or less than `timeoutMs`, the call gets no
+   * extension.
    */
   readonly limitMs?: number | undefined;
   /**
@@ -57,9 +61,10 @@ export interface Asked<T> {
 }
 
 /**
- * Returns a write's message marked as a possible retry, so that the coordinator checks whether an earlier attempt was
- * applied. The result also says how long ago the write's first attempt began, if that is known: the age in `message`,
- * which is 0 for a first attempt, plus `afterMs`.
+ * Returns a put's message marked as a possible retry, so that the coordinator looks for an earlier attempt instead of
+ * applying the write twice. The result also says how long ago the first attempt began, if that is known: the age in
+ * `message`, which is 0 for a first attempt, plus `afterMs`. Any message other than a put or delete with an idempotency
+ * key is returned unchanged.
  */
 export function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;

@@ -15,12 +15,12 @@ export interface TokenSource {
 export class CallToken {
   /**
    * The value of `Tokens.generation`, which counts discarded tokens, when the request was last sent. If that counter is
-   * now higher, the request's token has been replaced since.
+   * now higher, the client has already discarded the request's token, and this call need not do so.
    */
   generation = 0;
   /**
    * Whether the call has already been repeated with a new token after an `unauthorized` error. If so, it does not make
-   * the client discard another token, unless it is a watch.
+   * the client discard another token, unless it is a watch and a member has accepted the current token before.
    */
   hasRenewed = false;
   /**
@@ -55,9 +55,10 @@ export class CallToken {
 
   /**
    * After a `forbidden` error, asks the program's token function for a new grant, in case the user's permissions have
-   * changed, and waits for it until `untilMs`. It does not ask if the client has no such function, or a newer grant
-   * already. `done` is told whether the client now has another grant than the request had. With `isPatient`, the call
-   * also waits while a rate limit delays the token function.
+   * changed, and waits for it until `untilMs`. It does not ask if the client has no such function, if its token is not
+   * a grant, or if it has fetched or replaced the grant since the call began. `done` is told whether the client now has
+   * another grant than the request had. With `isPatient`, the call also waits while a rate limit delays the token
+   * function.
    */
   review(isPatient: boolean, untilMs: number, done: (isNew: boolean) => void): void {
     const { tokens, review } = this.source;

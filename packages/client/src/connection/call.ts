@@ -54,9 +54,10 @@ export interface Dispatcher extends TokenSource {
  */
 const GRACE_MS = 100;
 /**
- * If a request times out, or a request for a document needs fallbacks, the client marks its member as slow, and prefers
- * others. It does so only if the request has waited at that member for at least this long. A request that had little
- * time left says nothing about the member.
+ * If a request times out, or a request for a document needs fallbacks, the client marks its member as slow, so that it
+ * prefers others if it knows any. After a timeout at a URL, it may also reconnect to reach another node. It does these
+ * things only if the request has waited at that member for at least this long. A request that had little time left says
+ * nothing about the member.
  */
 const FAIR_WAIT_MS = 500;
 
@@ -158,8 +159,9 @@ export class Call<T> implements Waiter {
 
   /**
    * Whether this is the read that begins an update. Such a read queues behind other updates of the key, at the owner
-   * that will do the write, so a short delay is normal. It is sent to a second member (hedged) only once that owner has
-   * been late for long enough to be judged slow, because only then do the writes move to another owner too.
+   * that will do the write, so a short delay is normal. Unless the call has `hedgeMs`, the read is sent to a second
+   * member (hedged) only once that owner has been late for long enough to be judged slow, because only then do the
+   * writes move to another owner too.
    */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
@@ -272,9 +274,10 @@ export class Call<T> implements Waiter {
         return this.fail(new ValidationError("bad-parameter", NEEDS_UPGRADE));
       const result = member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
-        // Note which token the request was sent with (its `generation`) only now that a connection has taken it. If a
-        // rejected token fails many calls at once, the first of them discards it and asks for a new one. The others
-        // must still see that they used the old token, or each would discard the new one again.
+        // Note which token the request was sent with (its `generation`) only if a connection has taken it. A call that
+        // finds no member left to try must still have the generation of the token that was rejected. If that token has
+        // failed many calls at once, the first of them discards it, and the others see from their old generation that
+        // they must not discard the new token too.
         this.#token.generation = generation;
         this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
@@ -288,9 +291,10 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Handles a `send-again` response. The member has not executed the request, because that was delayed on its way for
-   * so long that the client might have given up on it. The connection has already told that member that the call is
-   * still waiting. Only that member knows this, so the request is repeated at the same member if possible.
+   * Handles a `send-again` response. The member has not executed the request, because that would do harm if it had been
+   * delayed until its client gave up, as a change of a bucket's settings would. The connection has already told that
+   * member that the call is still waiting. Only that member knows this, so the request is repeated at the same member
+   * if possible.
    */
   #sendAgain(): void {
     if (this.#settled) return;
@@ -325,7 +329,10 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
   }
 
-  /** Handles a rejected token. Returns whether the request is repeated with a new one. */
+  /**
+   * Handles a rejected token: starts the call again with a new one, if the token function may be asked for that
+   * (`CallToken.renew`) and repeating the request is safe. Returns whether it did so.
+   */
   #renew(): boolean {
     if (this.#settled || this.dispatcher.closed || !this.#token.renew(this.isWatch) || !this.#mayRepeat) return false;
     this.#token.hasRenewed = true;

@@ -1,7 +1,7 @@
 /**
  * The connections of one client to its cluster. It chooses the member for each call, enforces the deadlines, and keeps
- * the ring up to date. One timer, the *sweep*, checks all deadlines. It runs only while a call is pending or a
- * connection is opening.
+ * the ring up to date. One timer, the *sweep*, looks for requests whose deadline has passed. It stops while no call is
+ * pending and no connection is opening.
  */
 import {
   messagesOfClients,
@@ -44,7 +44,10 @@ export interface ClientOptions {
   readonly name?: string | undefined;
   /** The client's access token or grant, if the cluster requires one. */
   readonly token?: Token | undefined;
-  /** The certificates for TLS. Without them, connections are not encrypted. */
+  /**
+   * The certificates for TLS. Without them, TCP connections are not encrypted. For a URL, its scheme decides whether
+   * TLS is used.
+   */
   readonly tls?: TlsOptions | undefined;
   /** Timeout of calls that set none. */
   readonly timeoutMs?: number;
@@ -52,7 +55,7 @@ export interface ClientOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * If the client last requested the ring longer ago than this when a call starts, it requests a new one in the
-   * background.
+   * background. The requests of a watch over a URL do not trigger that.
    */
   readonly ringMaxAgeMs?: number;
   /** The clock for timers and deadlines. Tests pass their own. */
@@ -140,8 +143,8 @@ export class ClientSession implements Dispatcher {
     this.review = new GrantReview(this.tokens, () => this.#retireAll());
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
     // A random ID by which a node recognizes a further connection of this same client. To renew its grant, the client
-    // must open a new connection, and the node allows that even if the user has reached the limit of connections
-    // (I1267).
+    // must open a new connection, and the node allows a few of those beyond the user's limit of connections (I1267). A
+    // client without a token function never renews its grant, and sends 0.
     const instance = this.tokens.isRenewable ? 1 + Math.floor(Math.random() * 2 ** 47) : 0;
     this.slowPeers = new SlowPeers({
       clock: this.#clock,
@@ -242,7 +245,10 @@ export class ClientSession implements Dispatcher {
     return this.#end.signal;
   }
 
-  /** The ID of the client's cluster. It is {@link NO_CLUSTER} until the first handshake has completed. */
+  /**
+   * The ID of the client's cluster. Unless the constructor was given one, it is {@link NO_CLUSTER} until the first
+   * handshake has completed.
+   */
   get clusterId(): bigint {
     return this.#router.peer.clusterId;
   }

@@ -44,8 +44,9 @@ export async function dialerFor(
   if (!seeds.every(isUrl)) refuse("the seeds are either all URLs or all HOST:PORT, not some of each");
   const plain = seeds.map(socketUrlOf).filter(({ protocol }) => protocol === "ws:");
   if (tls !== undefined && plain.length > 0) refuse("with the tls option, the URL must begin with https://");
-  // Only warn of an unencrypted token. As over TCP, the node decides whether it accepts connections without TLS. But a
-  // node behind a proxy cannot see whether the connection from the client to the proxy is encrypted.
+  // Warn if the token would leave this machine unencrypted. That is no error, because as over TCP, the node decides
+  // whether it accepts connections without TLS. The warning is needed because a node behind a proxy cannot see whether
+  // the connection from the client to the proxy is encrypted.
   const exposed = hasToken && plain.find(({ hostname }) => !LOOPBACK.test(hostname));
   if (exposed) warn("KVORUM_PLAIN_TOKEN", `the token travels unencrypted to ${exposed.host}; use a URL with https://`);
   const open = await webSockets(tls, hasToken).catch(refuse);

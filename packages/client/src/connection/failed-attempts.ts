@@ -75,8 +75,8 @@ export class FailedAttempts {
         "protocol",
         `no member was found at this address${reasons}. \`kvorum members\` shows the peer ports`,
       );
-    // A client never switches to another cluster, because the contexts and values that the program holds mean nothing
-    // there.
+    // Once `connect` has returned, a client never switches to another cluster, because the contexts and values that the
+    // program holds mean nothing there.
     if (this.#metOther && !this.#metOwn) {
       const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
       return new KvorumError("cluster-changed", message, { effect });

@@ -27,11 +27,11 @@ const NO_WEB_SOCKET =
 /**
  * Asks the seeds for the ring, until one responds, the timeout passes or `signal` is aborted. It retries after
  * temporary errors, because seeds may still be starting, and their names may not resolve yet. A permanent error, or a
- * failure of the program's token function, makes it reject at once. A seed that does not respond does not delay the
- * next one.
+ * failure of the program's token function, makes it reject at once. It sends a further request every `ASK_AGAIN_MS`,
+ * without waiting for a seed that does not respond.
  *
- * `givenMs` is the program's timeout. Without it, the wait is longer for as long as some URL has not failed yet,
- * because a WebSocket can take long to open on a slow network.
+ * `givenMs` is the program's timeout. Without it, the timeout is `URL_OPENING_MS` while some URL has not failed yet,
+ * because a WebSocket can take long to open on a slow network. Otherwise it is the default timeout of requests.
  */
 export function firstRing(session: ClientSession, givenMs: number | undefined, signal?: AbortSignal): Promise<void> {
   const begunMs = now();
@@ -74,6 +74,7 @@ export function firstRing(session: ClientSession, givenMs: number | undefined, s
 
 /**
  * Builds the error that `connect` reports when its whole timeout has passed, from the `failure` of the last attempt.
+ * `hint` is advice for the user, which is appended if no seed could be reached.
  */
 function afterAll(failure: unknown, timeoutMs: number, hint: string): unknown {
   if (failure instanceof TimeoutError) return new TimeoutError("read", timeoutMs);

@@ -1,10 +1,10 @@
 /**
  * One connection that carries frames. Both clients and members use it for the peer protocol. Both directions have size
- * limits. Frames are encoded directly into a send buffer (a *slab*), and those from one turn of the event loop are sent
- * in one system call, because the number of system calls decides a node's throughput.
+ * limits. Frames are encoded directly into a send buffer (a *slab*), and those from one turn of the event loop normally
+ * share one system call, because the number of system calls decides a node's throughput.
  *
  * Delivery is at most once: frames that the kernel has not accepted when the connection ends are lost, and the sender
- * is not informed.
+ * is not told which those were.
  */
 import {
   encodeFrame,
@@ -33,9 +33,12 @@ export interface FrameConnectionOptions extends ProgressLimits {
   readonly messages: MessageSet<Message>;
   readonly slabs: SlabPool;
   readonly turn: SendTurn;
-  /** The maximum size of a frame, in either direction. */
+  /** The maximum size of a sent frame. It also limits received frames, until `receivedFrameBytesMax` is set. */
   readonly frameBytesMax: number;
-  /** The maximum size of the send queue: the bytes that are encoded, but not yet accepted by the kernel. */
+  /**
+   * The maximum size of the send queue: the bytes that are encoded, but not yet accepted by the kernel. A frame that
+   * does not fit is refused as `full`, unless the queue is empty.
+   */
   readonly queueBytesMax: number;
   /**
    * Called when the handler of a frame throws anything but a MalformedError, which means a bug in this program. Only
@@ -53,10 +56,12 @@ export interface FrameConnectionOptions extends ProgressLimits {
 /** Counts the memory of a connection towards a limit that all connections share. */
 export interface HeldMemory {
   /**
-   * Reports that the connection's memory has grown by `bytes`, or shrunk if that is negative. `movedBytes` is how much
-   * the connection has sent and received since the last report. `isWaiting` means that the memory can only be freed if
-   * the other side sends or reads more. Returns false if the memory limit of all connections is exhausted, and this
-   * connection must then close.
+   * Reports that the connection's memory has grown by `bytes`, or shrunk if that is negative. Returns false if the
+   * shared limit has no room for the growth, and this connection must then close.
+   *
+   * The other arguments reveal slow peers, whose connections are closed first when memory is short. `movedBytes` is how
+   * much the connection has sent and received since the last report. `isWaiting` means that the memory can only be
+   * freed if the other side sends or reads more.
    */
   change(bytes: number, movedBytes: number, isWaiting: boolean): boolean;
   close(): void;
@@ -74,7 +79,10 @@ const REPORTED_BYTES = 32 * 1024;
  */
 const FRAMES_ENOUGH = 12;
 
-/** Traffic counters, which several connections may share. Bytes count as sent when the kernel has accepted them. */
+/**
+ * Traffic counters, which several connections may share. Bytes count as sent when the kernel has accepted them, or on a
+ * client's WebSocket when that has taken them into its own buffer.
+ */
 export interface FrameStats {
   bytesSent: number;
   bytesReceived: number;
@@ -228,7 +236,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /**
-   * Whether the other side has closed or reset the connection, as it does when it cannot read the handshake message.
+   * Whether the other side has closed or reset the connection, as opposed to this side closing it or another socket
+   * error ending it. A member does that, for example, if the handshake message does not arrive in time.
    */
   get isCutOff(): boolean {
     return this.#isCutOff;
@@ -294,7 +303,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     }
     const size = slab.length - start;
     if (size > frameBytesMax) return "too-large";
-    // An empty queue accepts a frame of any size, because otherwise a large one could never be sent.
+    // An empty queue accepts even a frame that is larger than `queueBytesMax`, which could otherwise never be sent.
     return this.#queuedBytes > 0 && this.#queuedBytes + size > queueBytesMax ? "full" : undefined;
   }
 

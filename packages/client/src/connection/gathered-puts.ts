@@ -1,7 +1,7 @@
 /**
- * Gathers the puts that one `putMany` begins in the same turn of the event loop into one message for each member. This
- * is the last step before the connection, so each value still has its own operation id, retries, trace and result
- * (I141).
+ * Gathers the puts that one `putMany` begins in the same turn of the event loop into batches. A batch is one message
+ * with puts whose keys have the same first owner. This is the last step before the connection, so each value still has
+ * its own idempotency key (`operationId`), retries, trace and result (I141).
  */
 import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
@@ -39,7 +39,7 @@ export class GatheredPuts {
    * Adds a put to a batch, or returns undefined if the caller must send it as a single put. The returned promise
    * resolves with the result if the batch has stored the value. It resolves with undefined if the value was certainly
    * not written, and the caller must then send a single put too. It rejects if the value may have been written. A retry
-   * with the same operation ID then completes the write.
+   * with the same idempotency key (`operationId`) then completes the write.
    */
   add(
     bucket: string,

@@ -1,7 +1,7 @@
 /**
  * After a `forbidden` error, asks the program's token function for a new grant, in case the user's permissions have
- * changed (I1284). The client keeps its current grant and its connections, unless the new grant has different
- * permissions.
+ * changed (I1284). The client keeps its current grant and its connections, unless the new grant is for the same user,
+ * and has other permissions or limits, or was signed with another key.
  */
 import { isGrant } from "@kvorum/core/client";
 import { PATIENCE_MS, type Tokens } from "./tokens.js";

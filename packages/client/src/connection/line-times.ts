@@ -1,6 +1,6 @@
 /**
- * Estimates how much of a request's time is spent in the network, for one connection. The client extends its timeouts
- * by that much, so that only a member's own delay counts against it.
+ * Estimates how much of a request's time is spent in the network, for one connection. The client extends the request's
+ * timeout by that much, up to the limit for the whole call, so that a slow network is not mistaken for a slow member.
  */
 import { PIECE_BYTES } from "./url-socket.js";
 

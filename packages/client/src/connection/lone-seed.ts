@@ -8,15 +8,15 @@ import { ClientSession, type ClientOptions } from "./client-session.js";
 
 /**
  * If a new client has reached a cluster of only one node, how long each of its other seeds has to say whether it
- * belongs to a larger one. If there really is only one node, a seed that does not respond delays `connect` by this
- * long.
+ * belongs to a larger one. `connect` waits for all of them, so a seed that does not respond delays it by this long.
  */
 const ASK_MS = 1_000;
 
 /**
  * If the session has reached a cluster that has only ever had one node, asks the other seeds whether they belong to a
  * larger cluster that lists this node as a member. The node may have lost its disk, and have bootstrapped a new, empty
- * cluster. Returns the ID of the larger cluster, which the client should use instead, or undefined if there is none.
+ * cluster. Over URLs the ring lists no addresses, so any other cluster whose membership has changed since its bootstrap
+ * counts. Returns the ID of that cluster, which the client should use instead, or undefined if there is none.
  */
 export async function clusterThatMisses(session: ClientSession, options: ClientOptions): Promise<bigint | undefined> {
   const { primitives, dialer, ring } = session;

@@ -37,13 +37,14 @@ export interface ClientPeer {
   readonly dialer: Dialer;
   readonly slowPeers: SlowPeers;
   /**
-   * Whether the client knows more than one member. Slow members are only tracked in that case, because otherwise there
-   * is no other to choose.
+   * Whether the client knows more than one member. If not, there is no other to choose, so it does not check whether
+   * that member is slow. The exception is a request that must time out early if its member stops responding
+   * (`Waiter.isImpatient`).
    */
   hasChoice: boolean;
   /**
-   * The ID of the client's cluster. It is {@link NO_CLUSTER} until the first handshake has completed. After that, the
-   * client rejects members of other clusters.
+   * The ID of the client's cluster, or {@link NO_CLUSTER} while that is unknown. Unless the session was created with an
+   * ID, it comes from the first completed handshake. Once it is known, the client rejects members of other clusters.
    */
   clusterId: bigint;
   /**
@@ -189,8 +190,8 @@ export class MemberConnection {
       frame: (frame) => this.#receive(frame),
       closed: (reason, malformed) => this.#closed(reason, malformed),
     });
-    // Raise the size limit for received frames. Members accept only small frames from clients, but may send larger
-    // ones, because a key can have many siblings.
+    // Accept frames up to the protocol's general size limit. Members set a much smaller limit for the frames of
+    // clients, but a response can be larger, because a key can have many siblings.
     this.#frames.receivedFrameBytesMax = sharedLimits.frameBytesMax;
     this.#frames.allow(peer.frames.messages.framesFrom("stranger"));
     socket.on(readyEvent(socket), () => {
@@ -225,8 +226,9 @@ export class MemberConnection {
   }
 
   /**
-   * Sends a request and registers its waiter. If the result is not `taken`, nothing was sent and the waiter will not be
-   * called.
+   * Sends a request and registers its waiter. If the client's handshake message has not been sent yet, the request is
+   * only held back, which also counts as `taken`. If the result is not `taken`, nothing was sent and the waiter will
+   * not be called.
    */
   request(message: Message, deadlineMs: number, waiter: Waiter): SendResult {
     if (this.#held !== undefined) {
@@ -274,9 +276,9 @@ export class MemberConnection {
   }
 
   /**
-   * Ends the requests whose deadline has passed, and closes the connection if its handshake takes too long or it makes
-   * no progress, because reconnecting is faster than waiting for TCP's timeout. Call this a few times a second while a
-   * request or the handshake is pending.
+   * Ends the requests whose deadline has passed. Also closes the connection if its handshake takes too long, or if it
+   * seems broken, for example because requests time out while nothing arrives at all. Reconnecting is faster than
+   * waiting for TCP's timeout. Call this a few times a second while a request or the handshake is pending.
    */
   check(nowMs: number): void {
     const { hasUrls } = this.peer.dialer;
@@ -324,8 +326,9 @@ export class MemberConnection {
   }
 
   /**
-   * Sends the client's handshake message, and then the requests that were held back. If the token is missing or the
-   * WebSocket is not open yet, it sends nothing, and is called again later.
+   * Sends the client's handshake message, and then releases the requests that were held back, so that they choose a
+   * member again. If the token is missing, it asks the token function for one. In that case, or if the WebSocket is not
+   * open yet, it sends nothing, and is called again later.
    */
   #greet(): void {
     const { tokens, dialer, hello, clusterId, clock } = this.peer;

@@ -1,10 +1,10 @@
 /**
  * One member as a client sees it: its connection, its load, and its backoff after failures. The client connects in
- * advance, and sends requests only to members whose handshake has completed, unless there is no such member. So no
- * request is delayed by an address that does not respond.
+ * advance, and prefers members whose handshake has completed. So while there is such a member, an address that does not
+ * accept connections delays no request.
  *
- * A URL counts as one member, although a load balancer may route each connection to a different node. So where the
- * client would avoid a member, it opens a new connection to the URL instead.
+ * A URL counts as one member, although a load balancer may route each connection to a different node. So to get away
+ * from a failing node behind a URL, the client opens a new connection to the same URL.
  */
 import type { Address, Message, PeerReport, Promptness } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
@@ -29,7 +29,8 @@ const OFFLINE_BACKOFF_MAX_MS = 30_000;
 /**
  * After a request has failed, the client reconnects to a URL in the hope of reaching another node. If the whole cluster
  * is in trouble, that only adds load. So after such a reconnect, the new connection is kept for a minimum time, which
- * starts at this value and doubles with each further one, up to `STAY_MAX_MS`.
+ * starts at this value and doubles with each further reconnect, up to `STAY_MAX_MS`. The minimum is reset after a
+ * connection that has lasted more than four times `STAY_MAX_MS`.
  */
 const STAY_FIRST_MS = 50;
 const STAY_MAX_MS = 5_000;
@@ -48,7 +49,10 @@ const BUSY_PENDING = 8;
 
 export class Member {
   #connection: MemberConnection | undefined;
-  /** Connections that get no new requests, and stay open until their pending requests have ended. */
+  /**
+   * Connections that get no new requests. Their watches and unsent requests move to another connection, and they stay
+   * open until their other requests have ended.
+   */
   readonly #retired = new Set<MemberConnection>();
   /**
    * A second `Member` for the same address, whose connection carries urgent requests, those of locks, while the first
@@ -222,13 +226,16 @@ export class Member {
     return true;
   }
 
-  /** Like {@link MemberConnection.request}; connects first if necessary. */
+  /**
+   * Like {@link MemberConnection.request}, but connects first if necessary. The request may first be held back until
+   * the member has responded to a ping. During a URL's backoff, no connection is opened and the result is `closed`.
+   */
   request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
     if (this.#mustCheck(waiter)) return this.#hold(waiter);
     if (isUrgent && (this.#connection?.pending ?? 0) >= BUSY_PENDING) {
       // Send an urgent request over a second connection, because the first is busy. The second connection has a long
-      // backoff, so if it fails, the request's retry goes over the first. Only the first connection's failures tell the
-      // router that the member is unhealthy.
+      // backoff, during which urgent requests and their retries go over the first. Only the first connection's failures
+      // tell the router that the member is unhealthy.
       this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
       if (this.#bypass.healthy) return this.#bypass.request(message, deadlineMs, waiter);
     }
@@ -319,7 +326,8 @@ export class Member {
     const { hasUrls } = this.peer.dialer;
     if (wasGreeted) this.#failures = 0;
     // Do not back off in two cases. An idle connection that ends says nothing about the member's health. And if a URL
-    // has rejected the token, each call must try again, so that it gets that error.
+    // has rejected the token, each call must connect again to get the error `unauthorized`. During a backoff it would
+    // fail with `unreachable` instead.
     if ((wasGreeted && !wasAwaited) || (hasUrls && refusal === "unauthorized")) return;
     const backoffMs = this.backoffFirstMs * 2 ** this.#failures++;
     this.failure = reason;

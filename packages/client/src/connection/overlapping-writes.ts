@@ -1,6 +1,7 @@
 /**
- * Routes the writes of one key that overlap in time to the same member, where each replaces the one before. At two
- * different coordinators they would become siblings, although one program has written them.
+ * Routes the writes of one key that overlap in time to the same member, if possible. A write with the option `own` is
+ * meant to replace this client's earlier writes of the key. If it went to another coordinator, which may not have
+ * received those yet, it could become their sibling instead.
  */
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -11,8 +12,8 @@ interface KeyWrites {
   /** The number of the key's writes that are in flight, not counting those in `waiting`. */
   count: number;
   /**
-   * The member that got the key's latest write. Further writes go there too while any is in flight, so that they
-   * replace each other instead of becoming siblings.
+   * The member that got the key's latest write. While any write is in flight, the router prefers this member for
+   * further ones, so that they can replace the earlier writes instead of becoming their siblings.
    */
   member: Member | undefined;
   /**
@@ -41,8 +42,9 @@ export class OverlappingWrites {
   }
 
   /**
-   * The member that has the key's pending writes, and so should get its next write too, which would become a sibling at
-   * another coordinator. Undefined if there are none, or if none of them was sent yet and that member responds late.
+   * The member that has the key's pending writes. The key's next write should go there too, because at another
+   * coordinator it could become their sibling. Undefined if no member has such writes. Also undefined if they are all
+   * still held back in the client and that member responds late, because they can then move to another.
    */
   memberOf(key: number): Member | undefined {
     const writes = this.#keys.get(key);

@@ -1,6 +1,7 @@
 /**
- * The client that works with bytes: get, put and delete over the peer protocol, sent directly to an owner of the key
- * (Dynamo §6.4). It does not decode values or resolve siblings; the typed client does that on top of it.
+ * The client that works with bytes: get, put and delete over the peer protocol. Over TCP, it sends them directly to an
+ * owner of the key if it can (Dynamo §6.4). It does not decode values or resolve siblings; the typed client does that
+ * on top of it.
  */
 import {
   documentBytesMax,
@@ -96,8 +97,9 @@ export class RawClient implements Transport {
    */
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /**
-   * A random partition, whose first available owner serves all watches of this client, so that they go to one member.
-   * Another is chosen after a watch has failed.
+   * A random partition by which all watches of this client are routed. Over TCP they then go to one member, the first
+   * available owner of that partition. Another partition is drawn after a watch's request has failed, unless its caller
+   * has aborted it.
    */
   #watchPartition: number | undefined;
   /**
@@ -113,8 +115,9 @@ export class RawClient implements Transport {
 
   /**
    * Connects to a cluster. It asks the seeds (`host:port` of peer ports, or URLs) for the ring until one responds or
-   * `timeoutMs` has passed, and then opens connections to the members.
-   * @throws ValidationError for an invalid address, UnreachableError or TimeoutError if no seed answers.
+   * `timeoutMs` has passed. Over TCP, it then opens connections to the members in advance.
+   * @throws ValidationError for an invalid address, UnreachableError or TimeoutError if no seed answers, and another
+   * KvorumError for a permanent failure such as a rejected token.
    */
   static async connect(seeds: readonly Address[], options: ClientOptions = {}): Promise<RawClient> {
     const dialer = await dialerFor(seeds, options.tls, Boolean(options.token));
@@ -170,16 +173,19 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Writes a value. A plain put without a context or `own` replaces no existing version. Do not modify `value` until
-   * the promise settles, because the client may send it again.
+   * Writes a value. An ordinary put of an eventually consistent key says which versions it replaces, by the option
+   * `context` (those that a read has seen) or `own` (this client's earlier writes). With neither, the existing versions
+   * stay as siblings, unless the bucket uses last-write-wins. Do not modify `value` until the promise settles, because
+   * the client may send it again.
    */
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
     return promising(() => {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
       const address = this.keyOf(bucket, key, options);
-      // A document may exceed the usual size limit if the merged value that it replaces did. Only the owner knows that
-      // size, so the client checks only the upper bound for documents.
+      // A document may exceed the usual size limit if the merged value that it replaces did. The size of that value is
+      // not known here, so allow the most that any document may have (`documentBytesMax`). The owner applies the exact
+      // limit.
       this.checkSize(value, options.document && Infinity);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
@@ -200,8 +206,9 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that
-   * another client writes at the same time remains.
+   * Deletes a key. Of an eventually consistent key, it deletes the versions that `context` covers, or without a context
+   * those that a quorum read sees now. If the bucket keeps siblings, a value that another client writes at the same
+   * time remains.
    */
   async delete(bucket: string, key: Key, options: DeleteOptions = {}): Promise<WriteResult> {
     const address = this.keyOf(bucket, key, options);
@@ -222,8 +229,9 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Waits for the next page of changes. All watches of this client use the same member, which can share reads between
-   * them. They choose another member after a request has failed, or if that member becomes slow or is disconnected.
+   * Waits for the next page of changes. All watches of this client normally use the same member, which can then share
+   * reads between them. They choose a member anew after a request has failed, or if that member becomes slow or is
+   * disconnected.
    */
   async watch(query: WatchQuery, options: CallOptions = {}): Promise<ChangePage> {
     const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
@@ -231,7 +239,8 @@ export class RawClient implements Transport {
       answer.kind === "client-watched" ? changePageOf(nodeText, answer) : undefined;
     const { tokens, end: closed } = this.session;
     // After an `unauthorized` error, each new attempt opens a connection and calls the token function, which usually
-    // calls the program's server. So all watches pause until the same moment, and then share one attempt (I1289).
+    // calls the program's server. So all watches pause until the same moment, and then share one attempt (I1289). No
+    // pause is needed if a member has accepted the client's current token.
     const restMs = tokens.isProven ? 0 : this.#signInDueMs - now();
     if (restMs > 0) await pause(restMs, { signal: options.signal, closed });
     const partition = (this.#watchPartition ??= Math.floor(Math.random() * this.ring.partitions));
@@ -337,8 +346,9 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Changes a bucket's settings. The request is safe to retry while the call lasts, and no member applies a delayed
-   * attempt after the call has ended (I1140).
+   * Changes a bucket's settings. The request may be retried at other members while the call lasts. An attempt that was
+   * delayed cannot undo a later change, because a member drops it once the client has disconnected or its timeout has
+   * passed (I1140).
    */
   async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketEditProblem(change);
@@ -386,8 +396,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Requests the ring immediately, and connects to its members. By itself, the client requests the ring only when its
-   * copy is old, or a failed request suggests a change.
+   * Requests the ring immediately, and over TCP connects to its members in advance. By itself, the client requests the
+   * ring only when a call starts, and only if its copy is old, or a failed request suggests a change.
    */
   async refreshRing(): Promise<void> {
     await this.session.refreshRing();
@@ -432,9 +442,10 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Throws a ValidationError if a value exceeds the cluster's size limit. The client checks this itself, because a
-   * member closes the connection of a client that exceeds it. `heldBytes` is the size of the document that the value
-   * replaces: one that has merged to more than the limit may keep about that size.
+   * Throws a ValidationError if a value exceeds the cluster's size limit. The client checks this itself, because a far
+   * too large value would exceed the limit for frames, and make the member close the connection. `heldBytes` is the
+   * size of the document that the value replaces. If merging siblings has made that document larger than the limit, the
+   * new value may be about as large, up to `documentBytesMax`.
    */
   checkSize({ length }: Uint8Array, heldBytes = 0): void {
     const { valueBytesMax } = this.ring;
@@ -509,8 +520,8 @@ function bucketSaidOf(answer: Message): ClientBucketSaid | undefined {
 }
 
 /**
- * Decodes the bucket settings that a member sends as JSON in `more`. A member that supports indexes always includes
- * `indexes`, as null if the bucket has none.
+ * Decodes the field `more`, in which a member sends as JSON the bucket settings that have no field of their own in the
+ * message. There, `indexes` is null if the bucket has none, whereas a `BucketConfig` leaves it out.
  */
 function moreOf({
   more = "{}",

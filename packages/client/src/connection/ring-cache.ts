@@ -35,8 +35,8 @@ export class RingCache {
   }
 
   /**
-   * Whether the cluster has never had a second member. The ring's `version` begins with the number of membership
-   * events, and the bootstrap is the first event.
+   * Whether the membership has not changed since the bootstrap, so that the cluster has never had a second member. The
+   * ring's `version` begins with the number of membership events, and the bootstrap is the first event.
    */
   get isFirst(): boolean {
     return this.version.startsWith("1-");

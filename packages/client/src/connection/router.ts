@@ -1,6 +1,6 @@
 /**
- * Chooses the member for a request: an owner of the partition if one can be reached, otherwise any member (Dynamo §6.4,
- * client-driven coordination).
+ * Chooses the member for a request. Over TCP, that is normally an owner of the partition, and any other member if no
+ * owner is connected (Dynamo §6.4, client-driven coordination). A client whose seeds are URLs chooses among those.
  */
 import type { Address } from "@kvorum/core/client";
 import { Member } from "./member.js";
@@ -18,19 +18,20 @@ const NOBODY: readonly Member[] = [];
 const PREFERENCE = 16;
 /**
  * When the router compares members by their pending requests, it adds this many for each step of a member's
- * `Promptness.rank`, which is 0 unless the member responds late. The number is so large that such a member comes after
- * every other, however many requests those have.
+ * `Promptness.rank`, which is 0 unless the member is late or has been judged slow. The number is so large that such a
+ * member comes after every prompt one that it is compared with, however many requests those have.
  */
 const LOAD_OF_RANK = 1_000_000;
 /**
- * The client sends successive reads to the same member, so that they share messages, only until that member has this
- * many pending requests. Further reads go elsewhere, so that several members work in parallel.
+ * The client keeps sending successive reads to the same member, so that they share messages, only until that member has
+ * this many pending requests. It then chooses anew and prefers a less loaded owner, so that several members work in
+ * parallel.
  */
 const SHARED_LOAD_MAX = 32;
 /**
  * Once the client has `SHARED_LOAD_MAX` requests pending at the member that it reads from, it counts as busy for this
  * many further choices of a member for reads. While busy, it fills the owners with reads one after another, instead of
- * spreading them evenly, which costs the members less time for each read (`chooseReader`).
+ * spreading them evenly. A member that works without pauses needs less time for each read (`chooseReader`).
  */
 const BUSY_MESSAGES = 64;
 
@@ -98,10 +99,10 @@ export class Router {
   }
 
   /**
-   * Chooses the member for a request on a strongly consistent key or a document. It takes the first connected owner
-   * that is not slow and has not just rejected a request, however busy that is, because the other owners would only
-   * forward writes to it. If all are slow, it takes the least slow one, and if no owner qualifies, {@link choose}
-   * decides. If an owner is skipped by mistake, the cost is one extra hop.
+   * Chooses the member for a request that should keep going to one owner, such as a document's or a write of a strongly
+   * consistent key, which the other owners would only forward to it. It takes the first connected owner that is not
+   * slow and has not just rejected a request, however busy that is. If all are slow, it takes the least slow one, and
+   * if no owner qualifies, {@link choose} decides. If an owner is skipped by mistake, the cost is one extra hop.
    */
   chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
     let best: Member | undefined;
@@ -135,9 +136,11 @@ export class Router {
   /**
    * Chooses the member for any request if the seeds are URLs. Every URL accepts all requests, so the client stays with
    * one until that fails or is slow. It prefers a URL that is connected, then one that is not in a backoff, then one
-   * that is not slow, and then the one whose last failure is longest ago. If the best is not connected, it connects to
-   * all that are not in a backoff. `favourite`, which has pending writes of the same key, is kept even if it is slow,
-   * so that those writes do not become siblings.
+   * that is not slow, and then the one that has last failed or been slow longest ago. If the best is not connected, it
+   * connects to all that are not in a backoff.
+   *
+   * `favourite` is the URL that has pending writes of the same key. If it is connected and not in `tried`, being slow
+   * does not make the client leave it, because the new write could become a sibling of those writes at another node.
    */
   chooseUrl(tried: readonly Member[], favourite?: Member): Member | undefined {
     if (favourite?.ready === true && rankOf(favourite) > 0 && !tried.includes(favourite)) return favourite;

@@ -1,7 +1,7 @@
 /**
- * Lets all connections of a process send at the end of a turn of the event loop, after all sockets that are ready have
- * been read. So the responses to several requests are sent together. Measured with the baseline Dynamo in bench/, a
- * node with several connections needs a sixth less CPU than if it sends after each read.
+ * Lets the connections of a client or a node send at the end of a turn of the event loop, after all sockets that are
+ * ready have been read. So the responses to several requests are sent together. Measured with the baseline Dynamo in
+ * bench/, a node with several connections needs a sixth less CPU than if it sends after each read.
  */
 import { nextTick, nextTurn } from "#platform";
 import { isPageEnding } from "../base/platform/page-end.js";
@@ -47,7 +47,7 @@ export class SendTurn {
     const flushes = this.#flushes;
     this.#flushes = [];
     this.#isScheduled = false;
-    // Frames that are queued during these flushes are sent in the next turn of the event loop.
+    // A flush that is requested during this loop is not run by it, but schedules a new call of this function.
     for (const flush of flushes) flush();
     if (this.#before.length > 0) this.#schedule();
   };

@@ -1,6 +1,7 @@
 /**
  * The token that a client sends in its handshakes. If the program gave a token function, that is called for the first
- * token, and again when members reject the current one. All grants of one client must be for the same user.
+ * token, and again when members reject the current one. After a `forbidden` error, grant-review.ts may call it too. All
+ * grants of one client must be for the same user.
  */
 import { fieldsOfPart, type Clock, isGrant, tokenIdOf, tokenIdOfGrantKey } from "@kvorum/core/client";
 import { nodeText } from "../base/primitives.js";
@@ -91,7 +92,9 @@ export class Tokens {
 
   /**
    * Gets a new token from the token function, and makes it the current one. Concurrent callers share one call of the
-   * function. If the function fails, this rejects with an error whose message can be shown to people.
+   * function, for up to `PATIENCE_MS`. If the function fails, this rejects with an error whose message can be shown to
+   * people. During the pause that follows (`PAUSE_FIRST_MS`), it rejects with the same error without calling the
+   * function.
    */
   ask(): Promise<void> {
     if (this.#asking === undefined || this.clock.monotonicMs() >= this.#askAgainMs) {
@@ -115,7 +118,7 @@ export class Tokens {
     const { given } = this;
     const token: unknown = await (given as () => unknown)();
     if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
-    // The error does not quote the result, which may be a secret with only a small flaw.
+    // The error does not quote the result, because that may be a real secret, such as a token with one wrong character.
     const problem = token === "" ? undefined : tokenProblem(token);
     if (problem !== undefined) throw new TypeError(`it returned something other than a token; ${problem}`);
     this.answered = Math.max(this.answered, number);
@@ -123,8 +126,8 @@ export class Tokens {
   }
 
   /**
-   * Makes `grant` the current token, if it is for the same user and its permissions or limits differ from the current
-   * ones. Returns whether it did so.
+   * Makes `grant` the current token, if it is for the same user, and differs from the current one in its permissions,
+   * its limits or the key that has signed it. Returns whether it did so.
    */
   replace(grant: string): boolean {
     const given = claimsOf(grant);

@@ -5,8 +5,8 @@ import type { StandardWebSocket } from "../base/platform/types.js";
 /** The largest WebSocket message that members accept. Longer data is split into pieces of this size. */
 export const PIECE_BYTES = 64 * 1024;
 /**
- * The most bytes that are put into the WebSocket's own send buffer, because browsers close a WebSocket whose buffer is
- * full. Further frames stay in the connection's queue, which has a limit of its own.
+ * No further piece is put into the WebSocket's own send buffer while that holds this many bytes, because browsers close
+ * a WebSocket whose buffer is full. Further frames stay in the connection's queue, which has a limit of its own.
  */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** How often a full WebSocket buffer is polled, because there is no event for when it has drained. */
@@ -35,8 +35,8 @@ export class UrlSocket implements FrameSocket {
     try {
       this.#attach(open());
     } catch (error) {
-      // The constructor throws in a browser if an `https:` page opens an unencrypted `ws:` URL. Report that later, when
-      // the listeners are attached.
+      // A browser's `WebSocket` constructor throws if an `https:` page opens an unencrypted `ws:` URL. Report that
+      // later, when the caller has attached its listeners to this socket.
       queueMicrotask(() => this.#fail(error as Error));
     }
   }

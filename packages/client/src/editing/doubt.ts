@@ -84,9 +84,9 @@ type Value = Json | undefined;
 
 /**
  * Whether applying the change from `before` to `after` twice would double its effect. That is so if it changes a
- * counter (the merge rule `sum`). It is also so if it inserts a line into a text, or an element without an ID into a
- * list, unless the current value `now` is known and still equals `before`. It is also assumed if an object that may
- * contain counters replaces a value of another type.
+ * counter (the merge rule `sum`). It is also so if it inserts a line into a text (the rule `text`), or an element into
+ * a list that is no set and has no IDs, unless the current value `now` is known and still equals `before`. It is also
+ * assumed if an object that may contain counters replaces a value of another type.
  */
 function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
   if (after === undefined || sameJson(before, after)) return false;
@@ -102,8 +102,8 @@ function addsUp(before: Value, after: Value, now: { readonly value: Value } | un
       addsUp(olds?.get(key), part, nows && { value: nows.get(key) }, rules.below(stepTo(apart.shape, key, part))),
     );
   }
-  // `after` is an object, and `before` a value of another type, so their fields cannot be compared. If the merge rules
-  // allow counters inside the object, assume that it has some, which would be added twice.
+  // `after` is an object whose fields cannot be compared with those of `before`, for example because that has another
+  // type. If the merge rules allow counters inside the object, assume that it has some, which would be added twice.
   if (isJsonObject(after)) return rules.maySum;
   const isSequence = isJsonList(after)
     ? rule === undefined || rule === "ask" || typeof rule === "object"

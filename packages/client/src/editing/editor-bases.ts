@@ -120,8 +120,8 @@ export class EditorBases<T> {
   readonly #values: EditorValues<T>;
   /**
    * Unsent changes from the offline store that the editor's value cannot show, because they were made with another
-   * schema, such as that of another version of the application. They are the difference from `seen` to `written`. Each
-   * save adds them to the editor's value, so that they are not lost.
+   * schema, such as that of another version of the application. They are the difference from `seen` to `written`. Until
+   * they are stored, each save merges them into the value that it writes, so that they are not lost.
    */
   hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
 
@@ -318,9 +318,9 @@ export class EditorBases<T> {
         bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
       }
     }
-    // A new document is written as an update of the value that the bucket's option `initial` gives to missing
-    // documents. If two users create it concurrently, their values then have `initial` as their common ancestor, and
-    // can be merged.
+    // If the bucket has the option `initial`, a new document is written as an update of the value that this option
+    // gives to missing documents. If two users create it concurrently, their values then have `initial` as their common
+    // ancestor, and can be merged.
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
     const action = initial ? "update" : "put";

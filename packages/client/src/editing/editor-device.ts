@@ -18,14 +18,20 @@ export interface EditorDevice {
    */
   readonly isBehind: boolean;
   readonly error: Error | undefined;
-  /** Loads the cached copy of the document and any unsent changes to it from the offline store. */
+  /**
+   * Loads the cached copy of the document, and the newest entry of unsent changes to it, from the offline store. An
+   * editor that has an `Attachment`, such as that of a list's item, only restores the entry that it was given.
+   */
   open(): Promise<void>;
   /**
    * Writes the editor's unsaved changes to the offline store, or removes them there once all are saved. Resolves when
    * that has succeeded or failed, and a failure is reported in `error`.
    */
   keep(): Promise<void>;
-  /** Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. */
+  /**
+   * Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. It
+   * does nothing in an editor that has an `Attachment`, such as that of a list's item, whose creator caches the state.
+   */
   keepCopy(read: ReadResult): void;
   /**
    * The ID of the cluster that `read` came from, if that is known. A state from the offline store may come from another
@@ -35,7 +41,8 @@ export interface EditorDevice {
   /** @throws KvorumError if one user has made the unsaved changes, and the client is now signed in as another. */
   checkUser(): void;
   /**
-   * Removes the offline store's entries of unsent changes to this document that are damaged or in an unknown format.
+   * Removes the offline store's entries of unsent changes to this document that are damaged or in an unknown format. It
+   * does nothing for the item of a list editor, because the list removes those entries.
    */
   discardUnreadable(): void;
   /**

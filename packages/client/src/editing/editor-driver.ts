@@ -299,8 +299,9 @@ export class EditorDriver<T> {
 
   /**
    * Pauses saving because the same client is about to delete the document. A save that came after the delete would
-   * bring the document back. Saving resumes when the delete calls `release` (I1492). The result's `stored` resolves
-   * when the saves in flight have ended, with the one that was stored meanwhile, if any.
+   * bring the document back (I1492). The result's `stored` resolves when the saves in flight have ended, with the one
+   * that was stored meanwhile, if any. Saving resumes when the delete calls `release`. If the document is then gone,
+   * and the user has made no change since the pause began, the unsaved changes are discarded.
    */
   #hold(): HeldSaves {
     const { draft } = this;

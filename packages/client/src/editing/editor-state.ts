@@ -2,7 +2,8 @@
  * The state of an editor, and the events that change it (decision 92). This file is pure: editor-driver.ts runs it.
  *
  * The user sees `value`, which is an edit of a stored state, the *base*. The unsaved changes are the difference between
- * the two. Three parts of the state change independently:
+ * the two. Three parts of the state change independently. `footing` says whether the editor has a base yet, `life` how
+ * far it is from being closed, and `write` what it may have sent to the cluster without getting a response:
  *
  *     footing   loading ──→ based          starting ──→ based        (the item of a list)
  *     life      open ──→ closing ──→ last-try ──→ ended              (any of these may be skipped)
@@ -25,8 +26,9 @@ export interface Pending {
    */
   readonly changes: number;
   /**
-   * The time since the first attempt of this save began. It tells whether the cluster still remembers the idempotency
-   * key, and restarts when a read of the document shows that a retry is still safe.
+   * The time since the first attempt of this save began. Up to `REPEAT_MAX_MS`, the cluster still remembers the
+   * idempotency key, so the save can simply be sent again. After that, the editor first reads the document, and
+   * restarts this time if a retry is still safe.
    */
   readonly age: Age;
   /**

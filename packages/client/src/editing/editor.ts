@@ -18,7 +18,7 @@ import type { Adopted, Owned } from "./offline/outbox.js";
 export interface EditorOptions {
   /**
    * Called when a property of the editor may have changed. Render a new `value` before the user's next input. Otherwise
-   * that input is based on the old value, and undoes the change.
+   * that input is based on the old value, and undoes what others have changed in the new one.
    */
   readonly onChange?: (() => void) | undefined;
   /** How long changes are collected before they are saved (default 300 ms). */
@@ -123,8 +123,8 @@ export class Editor<T> {
   }
 
   /**
-   * Saves at once, and resolves when all changes so far are stored in the cluster. During an outage it keeps waiting.
-   * If a save fails for any other reason, it rejects with that error.
+   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. During an outage
+   * it keeps waiting, unless the client is closed. If a save fails for any other reason, it rejects with that error.
    */
   flush(): Promise<void> {
     return this.#driver.flush();

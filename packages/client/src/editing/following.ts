@@ -1,6 +1,6 @@
 /**
  * Tracks the newest known state of an editor's document. The responses of a watch include the state, so a change by
- * someone else costs no extra read (I1253).
+ * someone else normally costs no extra read (I1253).
  */
 import { equalBytes } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
@@ -50,7 +50,8 @@ export class Following {
 
   /**
    * The milliseconds since a read or the watch last confirmed that the newest known state of the document is current,
-   * or Infinity if neither has. After a long time without that, the editor reads the document before it saves.
+   * or Infinity if neither has. If this exceeds `SILENCE_MAX_MS` in sender.ts, the editor reads the document before it
+   * saves, so that it does not bring back a document that was deleted meanwhile.
    */
   get ageMs(): number {
     return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);

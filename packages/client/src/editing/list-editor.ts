@@ -1,7 +1,7 @@
 /**
  * The editor of a whole collection, that is, of all documents that share a key and differ in their sort keys
- * (docs/guide/editors.md, decision 108). It has no logic of its own for saving or merging. One watch and one range
- * query keep its rows up to date, and each row that the user changes gets an {@link Editor}.
+ * (docs/guide/editors.md, decision 108). It has no logic of its own for saving or merging. A range query loads its
+ * rows, one watch keeps them up to date, and each row that the user changes gets an {@link Editor}.
  */
 import { keyProblem, sharedLimits, sortProblem } from "@kvorum/core/client";
 import { markRaw } from "../base/reactivity.js";
@@ -74,8 +74,8 @@ export class ListEditor<T> {
   }
 
   /**
-   * The documents in the order of their sort keys, with this user's changes. A document that cannot be read is left
-   * out, and sets `error`.
+   * The documents in the order of their sort keys, with this user's changes. A document that cannot be read sets
+   * `error`. It is left out, unless this user has edited it, in which case it keeps the value that it had.
    */
   get items(): readonly ListItem<T>[] {
     if (this.#items !== undefined) return this.#items;
@@ -100,9 +100,9 @@ export class ListEditor<T> {
   }
 
   /**
-   * The error of reading the collection, or else that of the first item that has one. The code `too-large`, for a
-   * collection that exceeds this editor's limits, comes before both. Next come an item's `outcome-unknown` and errors
-   * of the offline store.
+   * The editor's most important error. In descending order, those are: `too-large`, for a collection that exceeds this
+   * editor's limits; an item's `outcome-unknown` or `storage-failed`; other errors of the offline store; the error of
+   * reading the collection; and any other error of an item.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     const { copies, watching } = this.#list;
@@ -138,8 +138,9 @@ export class ListEditor<T> {
   }
 
   /**
-   * Saves at once, and resolves when all changes so far are stored in the cluster. During an outage it keeps waiting.
-   * If an item fails for any other reason, it rejects with that error after the other items are saved.
+   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. During an outage
+   * it keeps waiting, unless the client is closed. If an item fails for any other reason, it rejects with that error
+   * once each of the other items has been saved or has failed.
    */
   flush(): Promise<void> {
     return allSettled(this.#editors.map((editor) => editor.flush()));

@@ -75,8 +75,8 @@ export class Row<T> {
   }
 
   /**
-   * The item as the list shows it. Undefined if the document is missing, has been deleted by the user, or cannot be
-   * read.
+   * The item as the list shows it. Undefined if the document is missing, or if no value of it could be decoded. Also
+   * undefined if the user has deleted it, unless that delete was rejected.
    */
   get item(): ListItem<T> | undefined {
     const { editor, error, sort } = this;

@@ -25,8 +25,8 @@ export class Copies {
   readonly #stopRewriting: () => void;
   #writing: Promise<void> | undefined;
   /**
-   * The offline store's keys of the copies that cannot be decoded. They are removed before the entry is written which
-   * says that the store has a copy of every item of the collection, unless they have been overwritten by then.
+   * The offline store's keys of the copies that cannot be decoded. Unless they are overwritten first, `#writeMark`
+   * deletes these copies before it records that the store has a copy of every item of the collection.
    */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
