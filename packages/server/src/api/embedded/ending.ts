@@ -12,8 +12,9 @@ export class Ending<T> extends Promise<T> {
   #onAwaited = (): void => {};
 
   /**
-   * Creates the promise for an event. `end` resolves with the event, or with undefined if the node has ended without
-   * it. Undefined is passed on only once something awaits the returned promise.
+   * Creates the promise for an event that may never happen, such as the node's failure. `end` resolves with the event,
+   * or with undefined if the node has ended without it. Undefined is passed on only once something awaits the returned
+   * promise, so that an `await` continues, but a mere `then` callback does not run at a normal `close`.
    */
   static of<T>(end: Promise<T | undefined>): Promise<T> {
     let resolve = (_event: T): void => {};

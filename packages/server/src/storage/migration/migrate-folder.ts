@@ -47,8 +47,8 @@ export async function openMigrated(
     // release after 0.4, which may already have that record, and its time must not be overwritten.
     const isNoted = format > FORMAT_OF_RELEASE_04 || (await noteUpgrade(opened, format, primitives));
     const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
-    // If a step is incomplete, the folder stays marked as migrating, and the next start tries again. That is not an
-    // error, because a node must also start on a full disk.
+    // If `noteUpgrade` could not write, as on a full disk, or `convert` could not read some records, the node starts
+    // anyway. The folder then stays marked as migrating, and the next start tries again.
     if (isNoted && isWhole) await markMigrated(path);
     return opened;
   } catch (error) {

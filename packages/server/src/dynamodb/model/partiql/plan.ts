@@ -48,8 +48,9 @@ function indexOf(table: Table, { index: name }: Select): Index | undefined {
 }
 
 /**
- * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. A DELETE of
- * a missing item succeeds, whatever its WHERE says.
+ * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. Except in an
+ * INSERT, the WHERE must give the item's whole key. A DELETE of a missing item succeeds, whatever other conditions its
+ * WHERE has.
  */
 export function planStatement(
   table: Table,
