@@ -59,13 +59,13 @@ export interface FastReadsOptions {
 const DIFFERING_MAX = 4_096;
 /**
  * A read normally asks only as many owners as its quorum needs, because each further one is a process that must wake
- * up. To notice stale replicas, a read asks all owners of its key if no read on this node has done so for `usual`
- * milliseconds. While reads are finding replicas that differ, more keys are likely to be stale, and `differing` applies.
+ * up. To notice stale replicas, some reads ask all owners of their key: one in `everyMs` on average, and at most one in
+ * `apartMs`. Up to `saved` unused turns are kept, so on a node with few reads, every read compares all replicas.
  */
-const ASK_ALL_AFTER_MS = { usual: 100, differing: 10 };
+const ASK_ALL = { everyMs: 100, apartMs: 10, saved: 20 };
 /**
- * A node is busy if this many reads have begun since the last one that asked all owners. Its replicas then often differ
- * just because a write is on its way, and asking all of them more often would cost a tenth of its throughput.
+ * A node is busy if this many reads have begun since the last one that asked all owners. It then spends no saved turns
+ * to ask all, and does not ask them more often when replicas differ, as they often do while a write is on its way.
  */
 const BUSY_READS = 16;
 const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
@@ -85,6 +85,8 @@ export class FastReads<O extends Order> {
   readonly #differing = new Set<bigint>();
   /** When a read on this node last asked all owners of its key, and not just a quorum. */
   #askedAllAtMs = -Infinity;
+  /** How many more reads could have asked all owners at that time (`ASK_ALL`). */
+  #turns = 0;
   /** The number of reads that have begun since one last asked all owners of its key. */
   #readsSince = 0;
 
@@ -129,8 +131,12 @@ export class FastReads<O extends Order> {
   #firstOf(others: readonly OtherOwner[], count: number, nowMs: number): readonly OtherOwner[] {
     if (count >= others.length) return others;
     const isBusy = this.#readsSince++ >= BUSY_READS;
-    const askAllAfterMs = isBusy || this.#differing.size === 0 ? ASK_ALL_AFTER_MS.usual : ASK_ALL_AFTER_MS.differing;
-    if (nowMs - this.#askedAllAtMs >= askAllAfterMs) {
+    const sinceMs = nowMs - this.#askedAllAtMs;
+    const turns = Math.min(ASK_ALL.saved, this.#turns + sinceMs / ASK_ALL.everyMs);
+    // While reads are finding replicas that differ, more keys are likely to be stale, so a read needs no turn.
+    const isWanted = turns >= 1 || this.#differing.size > 0;
+    if (isWanted && sinceMs >= (isBusy ? ASK_ALL.everyMs : ASK_ALL.apartMs)) {
+      this.#turns = Math.max(0, turns - 1);
       this.#readsSince = 0;
       this.#askedAllAtMs = nowMs;
       return others;

@@ -110,7 +110,7 @@ describe("a read on the fast path", () => {
     expect(sent("digests")).toBe(3);
   });
 
-  it("asks all owners every 100 ms, and every 10 ms while they differ, unless the node is busy", () => {
+  it("asks all owners if reads are few or find differences, and else every 100 ms", () => {
     const { cluster, sent } = three();
     const ownersAskedAfter = (pauseMs: number, keys = ["a"]): number => {
       cluster.timeline.run(pauseMs);
@@ -120,7 +120,9 @@ describe("a read on the fast path", () => {
     };
     putAll(cluster, ["a"], "1");
     cluster.put("n1", "stale", "1", { w: "all" });
-    expect([0, 10, 10, 90].map((pauseMs) => ownersAskedAfter(pauseMs))).toEqual([2, 1, 1, 2]);
+    const steady = Array.from({ length: 100 }, () => ownersAskedAfter(10));
+    expect(steady.slice(0, 20)).not.toContain(1);
+    expect(steady.slice(50).filter((asked) => asked === 2).length).toBeOneOf([5, 6, 7]);
     cluster.cut("n1", "n3");
     cluster.put("n1", "stale", "2");
     cluster.heal("n1", "n3");
@@ -132,6 +134,10 @@ describe("a read on the fast path", () => {
     const { cluster } = three();
     const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
     putAll(cluster, keys, "1");
+    for (const key of keys) {
+      cluster.timeline.run(10);
+      getAll(cluster, [key]);
+    }
     cluster.cut("n1", stale);
     for (const key of keys) cluster.put("n1", key, "2", { context: cluster.contextOf("n1", key) });
     cluster.heal("n1", stale);
