@@ -297,3 +297,11 @@ describe("a refusal writes nothing", () => {
     expect(await stored()).toEqual({ text: "b", price: value.price / 100, by: 1 });
   });
 });
+
+test("two patches that race to create a key with a default both apply", async () => {
+  const schema = z.object({ credits: z.number().default(100) });
+  await kv.configure("raced", { merge: { "/credits": "sum" } });
+  const { old, key, stored } = await holding("bucket", schema, undefined, "raced");
+  await Promise.all([1, 2].map(() => old.patch(key, { increment: { "/credits": -1 } })));
+  expect(await stored()).toEqual({ credits: 98 });
+});

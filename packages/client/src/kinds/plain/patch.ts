@@ -9,7 +9,7 @@ import { JSON_TYPE, jsonCodec } from "../../values/codecs/json-codec.js";
 import { withOwnBytes } from "../../values/codecs/own-bytes.js";
 import { strictText } from "../../values/codecs/utf8.js";
 import { contextText } from "../../base/results/context-text.js";
-import { ConditionFailedError, KvorumError, ValidationError } from "../../base/errors.js";
+import { KvorumError, ValidationError } from "../../base/errors.js";
 import type { Key } from "../../base/key.js";
 import { MERGING } from "../../values/merging/conflicted.js";
 import { NO_RULES } from "../../values/merging/rules.js";
@@ -84,7 +84,8 @@ export async function patched<T>(
       return versions
         .send(key, start.bytes, writing, old && versions.basisOf(read), "assign")
         .catch((error: unknown) => {
-          if (!(error instanceof ConditionFailedError)) throw error;
+          // Another writer has created the key meanwhile, so the patch applies to that value.
+          if (!(error instanceof KvorumError && error.code === "exists")) throw error;
         });
     };
     // Skip the validation if the owner will reject the patch anyway: because the siblings do not merge, or because the
