@@ -29,7 +29,7 @@ export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
   /** How many handlers this worker runs at once, each for another key. The default is 1. */
   readonly concurrency?: number | undefined;
   /**
-   * The subscription is deleted when no worker has run it for this long, such as `"30d"`. The default for a new
+   * The subscription ends when no worker has run it for this long, such as `"30d"`. The default for a new
    * subscription is 7 days.
    */
   readonly keep?: Duration | undefined;

@@ -15,23 +15,22 @@ const PROGRAM = `
   const turns = () => performance.nodeTiming.uvMetricsInfo.loopCount;
   await sleep(1);
   const before = turns();
+  const sinceMs = performance.now();
   await sleep(400);
-  const idleTurns = turns() - before;
+  const idleTurns = ((turns() - before) * 1000) / (performance.now() - sinceMs);
+  await sleep(150);
 
-  await registry.metrics();
   await stat(".");
-  await stat(".");
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
-  await sleep(1);
-  await sleep(1);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  await sleep(150);
   const [, longest] = /^nodejs_eventloop_lag_max_seconds (.*)$/m.exec(await registry.metrics());
   console.log(JSON.stringify({ idleTurns, longestSeconds: Number(longest) }));
 `;
 
-it("a stall of the event loop is reported, but an idle process is not woken up to look for one", async () => {
+it("a stall in a callback of I/O is reported, and an idle process wakes few times a second", async () => {
   const cwd = fileURLToPath(new URL("../..", import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", PROGRAM], { cwd });
   const { idleTurns, longestSeconds } = JSON.parse(stdout) as { idleTurns: number; longestSeconds: number };
-  expect(idleTurns).toBeLessThan(10);
-  expect(longestSeconds).toBeGreaterThan(0.05);
+  expect(idleTurns).toBeLessThan(40);
+  expect(longestSeconds).toBeGreaterThan(0.15);
 });

@@ -4,14 +4,15 @@ import { collectDefaultMetrics, type Gauge, type Registry } from "prom-client";
 
 /** prom-client's timer for the event loop's delay cannot be turned off, so it gets an interval of 24 days. */
 const NEVER_MS = 2 ** 31 - 1;
+const SAMPLE_MS = 100;
 const NANOS_PER_SECOND = 1e9;
 
 type Delays = ReturnType<typeof monitorEventLoopDelay>;
 
 /**
- * prom-client samples the event loop's delay with a timer, which wakes the process 100 times a second. That is about as
- * often as the requests of an ordinary load do. So its gauges get their values from a histogram that needs no timer,
- * and measures the turns that the event loop makes anyway.
+ * prom-client samples the event loop's delay 100 times a second, which wakes the process about as often as the requests
+ * of an ordinary load do. So its gauges get their values from a slower timer, without that timer's own interval.
+ * Node.js can also measure each turn of the loop without a timer, but then misses stalls in the callbacks of I/O.
  */
 export function addProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS });
@@ -24,16 +25,17 @@ export function addProcessMetrics(registry: Registry): void {
     collectLag();
     for (const [statistic, nanos] of Object.entries(statisticsOf(delays))) {
       const gauge = registry.getSingleMetric(`nodejs_eventloop_lag_${statistic}_seconds`) as Gauge;
-      gauge.set(delays.count === 0 ? 0 : nanos / NANOS_PER_SECOND);
+      const intervalSeconds = statistic === "stddev" ? 0 : SAMPLE_MS / 1_000;
+      gauge.set(delays.count === 0 ? 0 : Math.max(0, nanos / NANOS_PER_SECOND - intervalSeconds));
     }
     delays.reset();
   };
 }
 
-/** Starts a histogram of the event loop's delays that needs no timer. Undefined in a runtime that cannot do that. */
+/** Starts a histogram of the times between the ticks of a timer. Undefined in a runtime that cannot do that. */
 function monitorDelays(): Delays | undefined {
   try {
-    const delays = monitorEventLoopDelay({ samplePerIteration: true });
+    const delays = monitorEventLoopDelay({ resolution: SAMPLE_MS });
     delays.enable();
     return delays;
   } catch {
