@@ -42,13 +42,11 @@ export class HttpStore implements BulkStore {
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
     const { name, existing, isConsistent } = this.bucket;
-    if (existing !== undefined && !isConsistent && entry.later === undefined) {
+    if (existing !== undefined && !isConsistent) {
       const { envelope } = await this.#persist(() => this.api.envelope(name, entry, { r: "quorum" }));
-      if (existing === "replace" || envelope.siblings.length === 0)
-        await this.#put(entry, envelope.context ?? undefined);
-      return;
+      if (existing === "keep" && envelope.siblings.length > 0) return;
+      if (entry.later === undefined) return await this.#put(entry, envelope.context ?? undefined);
     }
-    if (existing === "keep" && !isConsistent && (await this.#persist(() => this.api.exists(name, entry)))) return;
     if (entry.later !== undefined) return await this.#putSiblings(entry, blind);
     const context = blind || isConsistent ? undefined : await this.#persist(() => this.api.context(name, entry));
     await this.#put(entry, context);
@@ -123,7 +121,7 @@ export class HttpStore implements BulkStore {
   }
 
   async read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]> {
-    const { siblings } = (await this.api.envelope(this.bucket.name, key)).envelope;
+    const { siblings } = (await this.#persist(() => this.api.envelope(this.bucket.name, key))).envelope;
     if (withHistory && siblings.length > 1) {
       const exported = await this.#persist(() => this.api.exportSiblings(this.bucket.name, key));
       // There is no result if the key was deleted between the two requests.

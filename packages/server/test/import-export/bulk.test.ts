@@ -259,12 +259,24 @@ describe("import", () => {
     expect(fake.seen.filter(({ method }) => method === "PUT")).toHaveLength(1);
   });
 
-  async function importLines(stdin: string, options: Partial<ImportOptions> = {}) {
+  async function importLines(stdin: string, options: Partial<ImportOptions> = {}, existing?: "keep") {
     const http = new HttpClient(fake.url);
     const source = readInput(Readable.from([Buffer.from(stdin)]));
-    const store = new HttpStore(new KvorumApi(http), { name: "b", isConsistent: false }, undefined, [1, 1, 1]);
+    const store = new HttpStore(
+      new KvorumApi(http),
+      { name: "b", isConsistent: false, existing },
+      undefined,
+      [1, 1, 1],
+    );
     return await importAll(store, source, { concurrency: 4, blind: false, ...options }).finally(() => http.close());
   }
+
+  test("does not take a failed read for a key that exists, if it keeps those", async () => {
+    fake.fault = (_, response) => (problem(response, 503, "overloaded", "busy", { effect: "none" }), true);
+    const summary = await importLines(`{"key":"k","siblings":[{"value":"a"},{"value":"b"}]}`, {}, "keep");
+    expect(summary).toMatchObject({ stored: 0, failed: [{ kind: "failed" }] });
+    expect(fake.seen).toHaveLength(4);
+  });
 
   test("repeats a failed write with the same idempotency key and context, and counts the attempts", async () => {
     fake.add("b", "k", "old");
