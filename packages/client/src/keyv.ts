@@ -64,7 +64,11 @@ export class KeyvKvorum extends EventEmitter {
   #change: { readonly from: string | undefined } | undefined;
   /** How many Keyv instances use this store. */
   #users = 0;
-  /** The namespaces of the Keyv instances that share this store. It is empty while there is only one instance. */
+  /**
+   * The namespaces of the Keyv instances that share this store. Keyv does not say which instance is calling, so for
+   * Keyv 5 the store finds the namespace by matching these against the key's prefix. The set is empty while there is
+   * only one instance.
+   */
   readonly #shared = new Set<string | undefined>();
 
   constructor(options: KeyvKvorumOptions) {

@@ -65,7 +65,8 @@ export class Lock implements AsyncDisposable {
   #renewal: Timer | undefined;
   #lapse: Timer | undefined;
   /**
-   * The running renewal of the lock's TTL, or else the last one. A release waits for this promise, which never rejects.
+   * The running renewal of the lock's TTL, or else the last one. A release waits for it, because a renewal changes the
+   * version that the release's conditional delete must name. This promise never rejects.
    */
   #renewing: Promise<void> = Promise.resolve();
   #trouble = "";

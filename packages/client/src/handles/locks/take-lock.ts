@@ -39,8 +39,9 @@ export const LOCK_GRACE_MS = 250;
 /**
  * Decides which error is reported if the wait for a lock times out while an attempt to acquire it is still pending. If
  * that attempt began at least this many milliseconds ago, or is the first one, the error says that there was no
- * response. Otherwise it gives the reason for which the previous attempt failed, such as another holder. But a write of
- * the lock that has had no response is reported in either case, since it may have acquired the lock.
+ * response. Otherwise it gives the reason for which the previous attempt failed, such as another holder, because so
+ * recent an attempt may only have run out of time, and is no sign of an outage. But a write of the lock that has had no
+ * response is reported in either case, since it may have acquired the lock.
  */
 const OBSTACLE_FRESH_MS = 1_000;
 /** The longest delay, in milliseconds, that `setTimeout` supports. A timer with a longer one fires at once. */

@@ -83,8 +83,8 @@ export class Waiter {
   #hasSeenLife = false;
   #hasTried = false;
   /**
-   * The pending request, if any, that reads or joins the lock's queue of waiters. No second one is sent meanwhile. This
-   * promise never rejects.
+   * The pending request, if any, that reads or joins the lock's queue of waiters. No second one is sent meanwhile, so
+   * that requests do not pile up while the owners of the queue's key are down. This promise never rejects.
    */
   #request: Promise<void> | undefined;
 

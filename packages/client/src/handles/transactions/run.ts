@@ -83,7 +83,8 @@ export class Run implements Transaction {
   readonly #options: RunOptions;
   /**
    * Every key that the transaction's function has read, written or deleted, by a text that combines its bucket, key and
-   * sort key.
+   * sort key. These keys count toward the limit on a transaction's keys, and decide behind which of the client's other
+   * transactions this one queues.
    */
   readonly named = new Map<string, Names>();
   /**
@@ -124,7 +125,10 @@ export class Run implements Transaction {
    * condition that the keys which the earlier ones have read are unchanged. That makes all reads show one snapshot.
    */
   #reading: Promise<void> = Promise.resolve();
-  /** The calls of `get` that have not settled. `finish` waits for them, in case the function has not. */
+  /**
+   * The calls of `get` that have not settled. `finish` waits for them, in case the function has not, so that it can
+   * reject the transaction if code that continues after such a read still uses it.
+   */
   readonly #getting = new Set<Promise<unknown>>();
   #isFetching = false;
   #hasReturned = false;

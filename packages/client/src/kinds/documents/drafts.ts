@@ -26,7 +26,8 @@ const MARK = ".";
 /**
  * Returns a causal context for a *draft*: the result of an update that shared its write with later updates, and so was
  * never stored. It is `context`, that of the shared write, with a random suffix under which this process remembers the
- * draft.
+ * draft. A later put with that context can then tell what the program has changed in the draft, and keep the changes of
+ * the later updates.
  */
 export function draftContext(context: string, draft: Draft): string {
   const name = context + MARK + randomUUID();
@@ -63,9 +64,10 @@ export function refuseDraft(changed = "the document"): never {
 }
 
 /**
- * Rebases an edit of a value that was never stored. `seen` is the result of an update that shared its write with later
- * updates, `written` is what that write stored, and `edited` is the program's edit of `seen`. A three-way merge applies
- * the changes from `seen` to `edited` to the value `written`.
+ * Rebases an edit of a value that was never stored. `seen` is that value, such as the result of an update that shared
+ * its write with later updates. `written` is what was stored instead, and `edited` is the program's edit of `seen`.
+ * Writing `edited` as it is would undo the changes that only `written` has. So a three-way merge applies the changes
+ * from `seen` to `edited` to the value `written`.
  * @throws ConditionFailedError if those changes conflict with the changes from `seen` to `written`, unless `decide`
  * resolves that.
  */

@@ -8,10 +8,11 @@ import type { ReadResult } from "../../base/results/read-result.js";
 import { shownBy, type View } from "./view.js";
 
 /**
- * For a put of `written` after a read that showed only one version (`view`), because the schema rejects the merged
- * value. Returns the dot of that version if the put should replace only it, and keep its siblings. Returns undefined if
- * the put replaces all versions that were read. That is the case after an ordinary read, and also if `written` changes
- * a part that the other versions have changed too, because the caller has then merged them by hand.
+ * Decides what a put of `written` replaces after a read that showed only one version (`view`), because the schema
+ * rejects the merged value. Returns the dot of that version if the put should replace only it, so that the changes in
+ * its siblings, which `written` lacks, are not lost. Returns undefined if the put replaces all versions that were read.
+ * That is the case after an ordinary read, and also if `written` changes a part that the other versions have changed
+ * too, because the caller has then merged them by hand.
  */
 export function editedAlone(read: ReadResult, view: View | undefined, written: Uint8Array): string | undefined {
   if (view?.only === undefined) return undefined;
@@ -19,7 +20,10 @@ export function editedAlone(read: ReadResult, view: View | undefined, written: U
   return shown?.ok && next?.ok && !overlaps(shown.value, next.value, shownBy(read)?.value) ? view.only : undefined;
 }
 
-/** Whether some part of `shown` is changed both by the caller (in `next`) and by the other versions (in `merged`). */
+/**
+ * Whether some part of `shown`, the one sibling that a read has returned, is changed both by the caller's edit of it
+ * (`next`) and by the merge of all siblings (`merged`). If so, the caller is taken to have merged the siblings by hand.
+ */
 function overlaps(shown: Json | undefined, next: Json | undefined, merged: Json | undefined): boolean {
   if (sameJson(shown, next) || sameJson(shown, merged)) return false;
   if (!isJsonObject(shown) || !isJsonObject(next) || !isJsonObject(merged)) return true;

@@ -56,8 +56,8 @@ export type Edited = WriteResult & { readonly after: ReadResult };
 
 interface Saving {
   /**
-   * The causal context of the value that the save edits, and a state of the key that includes the versions which it
-   * covers.
+   * The causal context of the value that an editor's save starts from, and a state of the key that includes the
+   * versions which that context covers. The owner needs those versions to tell what the save has changed.
    */
   readonly from: { readonly context: string; readonly read: ReadResult };
   readonly idempotencyKey: string;
@@ -92,8 +92,9 @@ export class DocumentSteps<T> implements Target<T> {
 
   /**
    * Reads a key. `turn` is given only for the read of an update, and says for how long the update has been losing races
-   * against other writes (`lostForMs`). Such a read may wait behind other updates of the key on one node, so it ignores
-   * the option `hedge`, which would send it to a second node after a fixed delay.
+   * against other writes (`lostForMs`). Under contention, one node queues the key's updates, and uses this time to let
+   * the oldest go first. The read may wait in that queue, so it ignores the option `hedge`, which would send it to a
+   * second node after a fixed delay.
    */
   async read(
     key: Key,

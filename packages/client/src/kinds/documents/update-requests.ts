@@ -117,7 +117,8 @@ export class DocumentRequests implements Requests {
         const asWritten = (): Document<unknown> => documentOf(steps.codec, value, alone, ownTrace);
         try {
           // The last of the updates that share the write returns what a read would, including concurrent versions of
-          // other writers (I923). The earlier ones return the value that their own function has produced.
+          // other writers (I923). The earlier ones return the value that their own function has produced, without the
+          // changes of the later updates, as they would if each had a write of its own.
           const found =
             isLast && view !== undefined
               ? steps.foundOf(after, caller.deadline, ownTrace)

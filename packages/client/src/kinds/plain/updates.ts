@@ -41,9 +41,9 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   readonly runsOnce = true;
   readonly needsOutput: boolean = true;
   /**
-   * The key's value with its siblings resolved, if this update has read the key itself. It is undefined if the key had
-   * no value, if the schema has rejected the value, or if the update continues from the result of the previous update
-   * in the key's queue.
+   * The key's value with its siblings resolved, if this update has read the key itself. It is passed to `change`
+   * without being decoded again. It is undefined if the key had no value, if the schema has rejected the value, or if
+   * the update continues from the result of the previous update in the key's queue.
    */
   protected current: Current<T> | undefined;
   #source: Source | undefined;

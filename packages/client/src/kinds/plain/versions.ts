@@ -37,8 +37,8 @@ export interface Current<T> {
   readonly sources: readonly RawSibling[];
   /**
    * The stored bytes that the value came from: those of the one sibling that the resolver has chosen, or else those of
-   * the last merge that it has run. Undefined if there is neither. They may not match the value, because a resolver can
-   * modify it, or build another from it.
+   * the last merge that it has run. Undefined if there is neither. They let a later write keep the stored fields that
+   * decoding drops. The bytes may not match the value, because a resolver can modify it, or build another from it.
    */
   readonly stored: Stored | undefined;
 }

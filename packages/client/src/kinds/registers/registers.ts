@@ -108,8 +108,9 @@ export class Registers<T> {
    * Reads a register. An ordinary read resolves with undefined if the bucket has been deleted.
    *
    * `lostForMs` is set only for the read of an update: to 0 in its first attempt, and after a lost race to the
-   * milliseconds since the update began. That read queues at one member behind other updates of the key, so it ignores
-   * the option `hedge`. Because a write will follow, it creates a deleted bucket again.
+   * milliseconds since the update began. Under contention, one member queues the key's updates, and uses this time to
+   * let the oldest go first. The read may wait in that queue, so it ignores the option `hedge`. Because a write will
+   * follow, it creates a deleted bucket again.
    */
   read(
     key: Key,
@@ -195,7 +196,8 @@ export class Registers<T> {
   }
 
   /**
-   * Decodes a stored value. The codec gets a copy of the bytes, unless it promises not to keep them (`readsInPlace`).
+   * Decodes a stored value. The codec gets a copy of the bytes, because the client may use them again, and the codec
+   * might modify them or hand them to the program. No copy is made if it promises to do neither (`readsInPlace`).
    */
   decoded({ bytes, contentType, version }: Held, deadline: Deadline): T | Promise<T> {
     const value = this.codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
