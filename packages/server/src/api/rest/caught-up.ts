@@ -28,7 +28,8 @@ export function whenHeard(exchange: Exchange, step: Reply<true>): void {
 }
 
 /**
- * How long a request may wait for this member to fetch metadata from the others: half of what is left of its timeout.
+ * How long a request may wait for this member to fetch metadata from the others: half of what is left of its timeout,
+ * so that the other half remains for the request's own work.
  */
 function waitMsOf({ timeoutMs, waitedMs }: Exchange): number {
   return Math.max(0, timeoutMs - waitedMs) / 2;

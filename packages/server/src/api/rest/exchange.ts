@@ -56,7 +56,10 @@ export interface RestoredTable {
 export interface TableItems {
   scan(after: unknown): Promise<{ readonly Items: readonly unknown[]; readonly LastEvaluatedKey?: object }>;
   put(item: unknown): Promise<unknown>;
-  /** A string that is equal for items with the same primary key. Undefined if the item has no valid key. */
+  /**
+   * A string that is equal for items with the same primary key, by which the writes of one key are kept in order.
+   * Undefined if the item has no valid key.
+   */
   identityOf(item: unknown): string | undefined;
 }
 

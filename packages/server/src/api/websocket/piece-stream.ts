@@ -11,6 +11,7 @@ import type { Connection } from "../../network/http/connections.js";
 const PIECE_BYTES = limits.webClientPieceBytesMax;
 /**
  * The bytes of memory that Node.js is assumed to use for each chunk read from the socket, in addition to its content.
+ * They are charged to the connection's memory budget, so that many tiny chunks cannot hold memory unnoticed.
  */
 const CHUNK_BYTES = 256;
 /**
@@ -21,14 +22,18 @@ const STEP_BYTES = 16 * 1024;
 /**
  * The limit for bytes that were received but that the library `ws` has not yet delivered as a message. It allows for
  * one nearly complete message, the next chunk from the socket, and the overhead of both. The limit rises by the bytes
- * that were already delivered for the current frame of the peer protocol. A client that exceeds it is disconnected.
+ * that were already delivered for the current frame of the peer protocol, because some WebSocket framing stays in the
+ * count until that frame is complete. A client that exceeds it is disconnected.
  */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
-/** The size of the header of a short WebSocket frame from a client. */
+/**
+ * The size of the header of a short WebSocket frame from a client. It is deducted from the count of undelivered bytes
+ * with each message, ping or pong, so that headers do not count as buffered data.
+ */
 const HEADER_BYTES = 6;
 /**
- * How many pings, pongs and empty messages a client may send in each `webClientPingMs` before its connection is closed.
- * Browsers send only pongs, but a proxy may ping.
+ * How many pings, pongs and empty messages a client may send in each `webClientPingMs` before its connection is closed,
+ * so that it cannot flood the node with messages that carry no request. Browsers send only pongs, but a proxy may ping.
  */
 const EMPTY_MAX = 32;
 
@@ -48,7 +53,8 @@ export class PieceStream extends EventEmitter {
   readonly #socket: WebSocket;
   /**
    * The bytes received since the last complete frame of the peer protocol, in two counts. Delivered bytes were passed
-   * on as WebSocket messages. Undelivered ones still wait in the library `ws`, or were only WebSocket framing.
+   * on as WebSocket messages. Undelivered ones still wait in the library `ws`, or were only WebSocket framing, and are
+   * charged to the connection's memory budget. The sum of both shows whether a frame arrives too slowly.
    */
   #deliveredBytes = 0;
   #undeliveredBytes = 0;

@@ -8,7 +8,8 @@ export const SNAPSHOT_HEADER = "Kvorum-Snapshot";
 /** In a request that resumes the download of a backup's snapshot: how many bytes the client has received already. */
 export const OFFSET_HEADER = "Kvorum-Offset";
 /**
- * In the response with a backup's snapshot, if the client has named that in order to resume its download: the
- * snapshot's whole length in bytes. Proxies may change `Content-Length`, but not this header.
+ * In the response with a backup's snapshot, if the client has given the snapshot a name so that it can resume the
+ * download: the snapshot's whole length in bytes. The client finally requests that offset, which tells the node to
+ * delete the snapshot. Proxies may change `Content-Length`, but not this header.
  */
 export const LENGTH_HEADER = "Kvorum-Length";

@@ -76,7 +76,8 @@ const BULK_DEFAULT = 100;
 const BULK_MAX = 500;
 /**
  * The size limit for the body of a request that resolves many conflicts by one rule. It has room for `BULK_MAX` keys of
- * the maximum length, even if JSON escapes each of their bytes with six.
+ * the maximum length, even if JSON escapes each of their bytes with six. The longer keys and sort keys of an ordered
+ * bucket fit only if few of their bytes are escaped.
  */
 const BULK_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -75,7 +75,7 @@ export function writing(
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
   // `document.attempt` is set for a document's update (`rebase=true`) if the key's owner must find out by itself
   // whether there was an earlier attempt (update-attempts.ts). The write is then passed on as a first attempt, whatever
-  // number the client has sent.
+  // number the client has sent, so that the owner does not count it as a retry on the client's word alone.
   const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
   const isSave = what.document?.action === "put";
   const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;

@@ -45,7 +45,8 @@ export function answerPage(
 /**
  * Responds to `count=true` with the number of a list's results after the parameter `cursor`, by reading its pages with
  * `ask`. If `limit` is reached or half of the timeout is over before the end of the list, the response has the count so
- * far, and the cursor from which to count on.
+ * far, and the cursor from which to count on. No page is begun in the second half, because it might time out, which
+ * would lose the count.
  */
 export function answerCount(
   exchange: Exchange,

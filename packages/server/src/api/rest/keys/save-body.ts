@@ -1,6 +1,6 @@
 /**
- * The body of a *save*: a document's new `value` together with its `base`, the value that the writer read and edited
- * (decision 106).
+ * The body of a *save*: a document's new `value` together with its `base`, the value that the writer read and edited.
+ * Only the differences between the two count as the writer's changes (decision 106).
  */
 import { abridged } from "@kvorum/core";
 import { stringEnd, syntaxErrorSuffix } from "@kvorum/core/checks";

@@ -20,15 +20,20 @@ interface Naming {
 export class UpdateAttempts {
   /**
    * The idempotency keys of the latest updates that this node has received as first attempts (`Kvorum-Attempt: 1`),
-   * oldest first.
+   * oldest first. A later attempt with one of these keys is not assumed to follow one that took effect, because clients
+   * also raise the number after an error that had no effect.
    */
   readonly #begun = new Set<string>();
 
   /**
-   * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). `first`: the client
-   * says that there was none, or the write has nothing by which a retry could be recognized. `unknown`: there may have
-   * been one. In both cases the key's owner finds out by itself whether one has begun. Undefined: the client's attempt
-   * number is above 1 and is believed, so an earlier attempt may have taken effect.
+   * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). That decides whether
+   * an update of a document that has changed since its read is refused, or is merged because it may already have taken
+   * effect.
+   *
+   * `first`: the client says that there was no earlier attempt, or the write has nothing by which a retry could be
+   * recognized. `unknown`: there may have been one. In both cases the key's owner finds out by itself whether one has
+   * begun. Undefined: the client's attempt number is above 1 and is believed, so an earlier attempt may have taken
+   * effect.
    *
    * Clients also raise that number after an error that had no effect. So if this node has seen the first attempt, it
    * returns `unknown` for the later ones, and leaves the question to the owner.

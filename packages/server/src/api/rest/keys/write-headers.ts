@@ -120,9 +120,9 @@ function expiresOf(text: string | readonly string[]): number {
 }
 
 /**
- * Parses the header `Kvorum-Changes`. With `unknown`, the value is stored without a change record, so merges do not
- * know which paths it has changed. Without the header the result is undefined, and the node decides whether the version
- * needs a change record, and computes it.
+ * Parses the header `Kvorum-Changes`. A client sends `unknown` for a value that is not an edit of the one that it
+ * replaces. That value is stored without a change record, so that merges do not take its differences for edits. Without
+ * the header the result is undefined, and the node decides whether the version needs a change record, and computes it.
  */
 export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
   if (text === undefined) return undefined;

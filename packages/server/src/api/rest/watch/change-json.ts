@@ -11,8 +11,9 @@ import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
 /**
- * A change of a key as JSON. For a document, each watcher gets its own random prefix in the causal context
- * (named-reads.ts). A large change is then a list of pieces, so that the watchers share all but that prefix.
+ * A change of a key as JSON. For a document, each watcher gets its own random prefix in the causal context, by which a
+ * resend of its next write is recognized (named-reads.ts). A large change is then a list of pieces, so that the
+ * watchers share all but that prefix.
  */
 export type ChangeJson = Printed | readonly Buffer[];
 type Printed = string | Buffer;
@@ -20,8 +21,8 @@ type Printed = string | Buffer;
 const CONTEXT_FIELD = ',"context":"';
 
 /**
- * The JSON of a change up to this size is kept as a string. A larger one stays a buffer, which the watchers share
- * without copying it.
+ * The JSON of a change up to this size is kept as a string, so that a watch can join it with its page's other events,
+ * and send them in one write. A larger one stays a buffer, which the watchers share without copying it.
  */
 const JOINED_BYTES_MAX = 16 * 1024;
 

@@ -13,7 +13,8 @@ import { isPassing, WatchStream } from "./stream.js";
 const PATH = "/v1/watch/:bucket";
 
 export const watchRoutes: readonly Route[] = [
-  // A watch that names no key also needs the permission `list`, which the handler checks.
+  // A watch that names no key also needs the permission `list`, because its changes reveal which keys exist. The
+  // handler checks that.
   { method: "GET", path: PATH, needs: "read", reach: watched, operation: undefined, handle: watch },
 ];
 
