@@ -41,12 +41,13 @@ export interface Entry {
   /**
    * Says how the update came about. It is 0 for a user's changes. A compaction merges the document's stored updates
    * into one, and gives that a higher generation than all updates that it replaces. The generation leads the sort key,
-   * so the result sorts after them.
+   * so the result sorts after them, and a range query that misses the deleted updates still finds their replacement.
    */
   readonly generation: number;
   /**
    * The items that hold the update's pieces, by piece number from 1. An update that is split into several pieces may
-   * also have an item 0, its summary, which lists its insertions and deletions without their content.
+   * also have an item 0, its summary, which lists its insertions and deletions without their content. A compaction
+   * needs the summary to tell whether it may delete an update whose pieces are incomplete.
    */
   readonly items: Map<number, Item>;
   /** The whole update. Undefined while a piece is missing, or if the items hold no valid update. */
@@ -58,7 +59,8 @@ export interface Entry {
   spans?: Spans | undefined;
   /**
    * True if one of the stored versions (siblings) of this entry is not a valid Yjs update. When the document's updates
-   * are merged into one and the old ones are deleted, such an entry is kept.
+   * are merged into one and the old ones are deleted, such an entry is kept, because the merged update lacks its
+   * content, which a later release may be able to read.
    */
   isInvalid?: boolean;
   weightBytes: number;
@@ -66,7 +68,8 @@ export interface Entry {
 
 /**
  * The lowest sort key that an update of this generation can have. A user's changes have generation 0, and each
- * compaction, which merges the stored updates into one, writes its result with a higher generation than theirs.
+ * compaction, which merges the stored updates into one, writes its result with a higher generation than those updates.
+ * So a range query from `startOf(1)` reads only the results of compactions.
  */
 export function startOf(generation: number): string {
   return `${UPDATES}${String(Math.min(generation, 10 ** GENERATION_DIGITS - 1)).padStart(GENERATION_DIGITS, "0")}/`;

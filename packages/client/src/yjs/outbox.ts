@@ -117,8 +117,8 @@ export class Outbox {
   }
 
   /**
-   * Stops retrying the combined update whose write has failed. The next `send` builds a new one, from the same changes
-   * and all later ones.
+   * Stops retrying the combined update whose write has failed, because it has only automatic changes, and the user may
+   * not write. The next `send` builds a new one, from the same changes and all later ones.
    */
   giveUpBatch(): void {
     this.#sending = undefined;

@@ -22,7 +22,10 @@ const TTL_SECONDS = 30;
 
 export class Presence {
   readonly #sort: string;
-  /** For each other Yjs client ID, the sort key of the item that its state came from. */
+  /**
+   * For each other Yjs client ID, the sort key of the item that its state came from. A new provider of the same Y.Doc
+   * writes another item, and the delete of the old item must not remove the new state.
+   */
   readonly #sorts = new Map<number, string>();
   #mayBeStored = false;
 

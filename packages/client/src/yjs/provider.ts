@@ -160,7 +160,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   /**
    * Resolves once the stored updates have been applied for the first time. During an outage it keeps waiting. It
-   * rejects with any error that is not temporary.
+   * rejects with any error that is not temporary, and if the provider is destroyed or its client is closed before that
+   * load.
    */
   get whenSynced(): Promise<void> {
     return this.#waiters.until(() => this.#hasLoaded, true, this.#stopped.signal.reason as Error | undefined);
@@ -169,7 +170,8 @@ export class KvorumProvider implements AsyncDisposable {
   /**
    * Whether a client that loads the document now would get all changes of this provider's Y.Doc. It is false until the
    * first load. It is also false if a delete or a restore has removed content, until an edit has stored the document
-   * again. Changes that Yjs or the editor has made automatically are ignored if the user may not write.
+   * again. Changes that Yjs or the editor has made automatically are ignored if the provider is read-only, or once the
+   * cluster has rejected them because the user may not write.
    */
   get saved(): boolean {
     return this.#saver.isSaved;
@@ -214,7 +216,8 @@ export class KvorumProvider implements AsyncDisposable {
   /**
    * Resolves when all changes that the document has now are stored. It keeps waiting during an outage, and for changes
    * made after `disconnect` until you call `connect`. It rejects with any error that is not temporary, and the provider
-   * still keeps the changes.
+   * still keeps the changes. It also rejects if a read-only provider's document has been edited, or if a delete or a
+   * restore has removed content. After `destroy`, it returns the promise of that call.
    */
   flush(): Promise<void> {
     if (this.#destroyed !== undefined) return this.#destroyed;

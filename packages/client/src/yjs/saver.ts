@@ -53,8 +53,9 @@ export class Saver {
    */
   isFollowed = false;
   /**
-   * The document's stored Yjs updates, as read when the watch began, and kept up to date by its events. Undefined while
-   * there is no watch.
+   * The document's stored Yjs updates, as read when the watch began, and kept up to date by its events. They show
+   * without another read whether a delete has removed content, and whether the updates should be merged into one.
+   * Undefined while there is no watch.
    */
   entries: Entries | undefined;
   readonly #sending: Chore;
@@ -106,8 +107,9 @@ export class Saver {
 
   /**
    * Saves at once, and resolves when the changes so far are stored. Unlike `flush`, it ignores content that the cluster
-   * has lost after storing it, and the changes of a read-only provider. With `isPatient`, it keeps waiting during an
-   * outage. Without `isPatient`, it rejects at the first failure.
+   * has lost after storing it, and the changes of a read-only provider, because a provider that is ending only has to
+   * save what it still can. With `isPatient`, it keeps waiting during an outage. Without `isPatient`, it rejects at the
+   * first failure.
    */
   async finish(isPatient: boolean): Promise<void> {
     const { outbox } = this;

@@ -38,7 +38,7 @@ export interface Writing {
 export class StoredDoc {
   /**
    * The document's collection. Each value is read as the list of its siblings' bytes, whatever the client's default
-   * resolver is.
+   * resolver is, because every sibling that is a valid update is part of the document.
    */
   readonly items: Collection<readonly Uint8Array[]>;
   /** The bucket and the key, for error messages. */

@@ -1,20 +1,25 @@
 /**
  * Tells a user's edits from *tidying*: the changes that Yjs and rich-text editors make automatically, even for a user
- * who only reads (I1315).
+ * who only reads (I1315). Such changes must not bring back a deleted document, or cause an error for a user who may not
+ * write.
  */
 import * as Y from "yjs";
 
 /** The update of one Yjs transaction. */
 export interface Change {
   readonly update: Uint8Array;
-  /** True for an edit by the user, and false for a change that Yjs or the editor has made automatically. */
+  /**
+   * True for an edit by the user, and false for a change that Yjs or the editor has made automatically. Only an edit
+   * stores a deleted document again, or causes an error if the user may not write.
+   */
   readonly isEdit: boolean;
 }
 
 /**
- * Whether a transaction has only changes that editors make automatically. Those are adding empty paragraphs, as the
- * rich-text editor Tiptap does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call
- * it in `afterTransaction`, because Yjs drops the deleted content after that.
+ * Whether a transaction has only changes that editors make automatically, so that it must not count as an edit by the
+ * user, which would store a deleted document again. Those changes are adding empty paragraphs, as the rich-text editor
+ * Tiptap does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call it in
+ * `afterTransaction`, because Yjs drops the deleted content after that.
  *
  * `isCopy` says that the transaction applies changes that were made earlier or elsewhere, such as a local copy of the
  * document. Removed formatting marks then count as automatic too. Yjs removes redundant marks by itself. The provider

@@ -108,8 +108,9 @@ export function isYjsTooOld(): boolean {
 }
 
 /**
- * Whether `doc` has all insertions and deletions that a summary from {@link summaryOf} lists. False if the bytes are
- * not a valid summary.
+ * Whether `doc` has all insertions and deletions that a summary from {@link summaryOf} lists. If a merge of the stored
+ * updates has them all, the summarized update may be deleted even though some of its pieces are missing. False if the
+ * bytes are not a valid summary.
  */
 export function covers(doc: Y.Doc, summary: Uint8Array): boolean {
   try {

@@ -43,7 +43,7 @@ interface SchemaAids {
   partOf(bytes: Uint8Array): Part | Promise<Part>;
   /**
    * Whether `value` equals the output that the schema gave when `value` was encoded to `bytes`. If so, the schema has
-   * added and converted nothing.
+   * added and converted nothing, and an update can return `value` without decoding `bytes`.
    */
   isOutput(value: unknown, bytes: Uint8Array): boolean;
 }
@@ -82,8 +82,9 @@ export function aidsOf<T>(codec: Codec<T>): MergeAids {
 
 /**
  * Whether decoding `bytes` may give something other than `value`, which was just encoded to them. That is so if a
- * schema has added defaults or converted something. It is always false for a codec without a schema, and for a copy of
- * a codec whose `encode` or `decode` the program has replaced.
+ * schema has added defaults or converted something, and an update must then decode the bytes to return what a read
+ * would. It is always false for a codec without a schema, and for a copy of a codec whose `encode` or `decode` the
+ * program has replaced.
  */
 export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array): boolean {
   return schemaOf(codec)?.isOutput(value, bytes) === false;

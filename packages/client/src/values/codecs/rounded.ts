@@ -10,7 +10,8 @@ import type { Codec } from "./codec.js";
 
 /**
  * The numbers in the JSON that one read has returned, for a read that had to round at least one of them. Each
- * JavaScript number maps to the stored texts that were parsed to it.
+ * JavaScript number maps to the stored texts that were parsed to it, so that a write can restore those digits, or
+ * refuse to store the rounded number.
  */
 export type ReadNumbers = Map<number, Set<string>>;
 

@@ -240,7 +240,10 @@ class CheckedFormat<T> {
     });
   }
 
-  /** Returns what a later read would return for `bytes`, which are an encoding of the program's value `next`. */
+  /**
+   * Returns what a later read would return for `bytes`, which are an encoding of the program's value `next`. A write
+   * uses this to choose a form to store that reads back as the intended value.
+   */
   *#reread(bytes: Uint8Array, next: unknown): Steps<T> {
     try {
       return (yield* waited(this.#read(bytes))).value;
@@ -266,7 +269,8 @@ interface Read<T> {
 
 /**
  * Returns a copy of `value` in which the integer at the given path is a bigint, or `value` itself if that path has no
- * integer.
+ * integer. A small bigint is decoded as a number, so it must be converted back for a schema that expects a bigint
+ * there.
  */
 function withBigint(value: unknown, [step, ...rest]: NonNullable<StandardSchemaV1.Issue["path"]>): unknown {
   if (step === undefined) return Number.isSafeInteger(value) ? BigInt(value as number) : value;

@@ -38,7 +38,8 @@ const DEPTH_MAX = 32;
 
 /**
  * Returns a JSON Schema in the form that the validator gets: without annotations such as `title`, and with the
- * estimated cost of checking each subschema. `at` is the path of `schema` within the whole schema.
+ * estimated cost of checking each subschema, by which the validator stops a check that takes too long. `at` is the path
+ * of `schema` within the whole schema.
  * @throws Error that names the keyword and its path, if a keyword cannot be enforced.
  */
 export function enforceable(schema: unknown, at = "#", depth = 0): unknown {

@@ -16,8 +16,9 @@ type State = { seenAt?: number } & (
 );
 
 /**
- * The most states that the automaton for a JSON Schema's regular expression may have. A larger pattern is rejected.
- * Repetitions are expanded, so `a{1000}` alone has about a thousand states.
+ * The most states that the automaton for a JSON Schema's regular expression may have. A larger pattern is rejected,
+ * which limits the automaton's memory, and its work for each character of a text. Repetitions are expanded, so
+ * `a{1000}` alone has about a thousand states.
  */
 const STATES_MAX = 10_000;
 

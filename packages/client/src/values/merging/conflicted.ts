@@ -29,7 +29,7 @@ const reads = new WeakMap<object, Conflicted<unknown>>();
 export class Conflicted<T> {
   /**
    * Set by the resolver `fields()`: the paths at which it had to guess, because it could not know which writer changed
-   * what.
+   * what. The client warns about them, and lists them in the read's result.
    */
   guessed: readonly OpenPath[] = [];
   /**

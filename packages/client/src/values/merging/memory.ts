@@ -27,7 +27,8 @@ export interface Basis {
 export interface Facts {
   /**
    * The key's versions, as the response with this context returned them. `isWider` is set if that was the response to a
-   * write, and includes versions of other writers that the context does not cover.
+   * write, and includes versions of other writers that the context does not cover. The client cannot compute a change
+   * record from such a state, because the writer has not seen those versions.
    */
   readonly state: Basis & { readonly isWider?: boolean };
   /**
@@ -43,7 +44,8 @@ export interface Facts {
   readonly source: () => Source;
   /**
    * For an update whose result was never stored, because it was combined with later updates into one write: `seen` is
-   * the result that the update returned, and `written` the value that was stored (kinds/documents/drafts.ts).
+   * the result that the update returned, and `written` the value that was stored (kinds/documents/drafts.ts). A put
+   * with this context applies its differences from `seen` to `written`, so that it does not undo the later updates.
    */
   readonly draft: { readonly seen: Uint8Array; readonly written: Uint8Array; readonly rules: MergeRules };
 }
@@ -67,7 +69,8 @@ class Share {
 
   /**
    * Remembers `value` as the information of the kind `fact` for a causal context, and counts `bytes` against this
-   * section's size. If the value is a view of a larger buffer, the caller must copy it first.
+   * section's size. If the value is a view of a larger buffer, the caller must copy it first, or the cache would keep
+   * that whole buffer in memory without counting it.
    */
   remember<F extends keyof Facts>(context: string, fact: F, value: Facts[F], bytes: number): void {
     if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes) {

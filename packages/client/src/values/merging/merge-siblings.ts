@@ -45,8 +45,8 @@ export interface SiblingsMerge<T> {
 
 export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
   /**
-   * Transforms each stored version before the merge. It is not used if the decoded values are merged instead of the
-   * stored bytes, as they are for MessagePack.
+   * Transforms each stored version before the merge, for example so that its texts and lists are compared as whole
+   * values. It is not used if the decoded values are merged instead of the stored bytes, as they are for MessagePack.
    */
   readonly as?: (version: MergeVersion) => MergeVersion;
   /**

@@ -95,7 +95,8 @@ export function recordOfCreation(
 
 /**
  * Computes the change record of a write whose causal context is exactly that of `read`. `name` is the write's
- * idempotency key. A retry must either send the same change record again, or compute it with the same `name`.
+ * idempotency key. A retry must either send the same change record again, or compute it with the same `name`, by which
+ * a merge recognizes the insertions of both attempts as the same.
  */
 export function recordOf(
   { read, rules }: Basis,

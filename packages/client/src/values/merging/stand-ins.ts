@@ -21,7 +21,8 @@ export class StandIns {
   /**
    * The original leaves of the siblings' values, that is, all parts except lists, plain objects, and an instance of a
    * program's class that is the whole value. In the JSON that is merged, each leaf is replaced by its canonical text,
-   * which is its key in this map.
+   * so that even a date or bytes can be compared. That text is the key by which this map restores the leaf after the
+   * merge.
    */
   readonly #parts = new Map<string, unknown>();
 

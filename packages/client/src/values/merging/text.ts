@@ -33,6 +33,7 @@ export function mergeText(ancestor: string, texts: readonly string[]): string | 
 
 /**
  * Splits the texts into alternating ranges of lines: those that no text has changed, and those that at least one has.
+ * Each range is merged on its own, so that changes to different parts of a text do not conflict.
  */
 export function textHunks(ancestor: string, texts: readonly string[]): TextHunk[] {
   const base = linesOf(ancestor);
@@ -107,8 +108,9 @@ function common(base: readonly unknown[], lines: readonly unknown[]): Pair[] {
 }
 
 /**
- * The longest common subsequence of the lines that occur exactly once in each text, as pairs of indexes. All other
- * lines are replaced by numbers that match nothing.
+ * The longest common subsequence of the lines that occur exactly once in each text, as pairs of indexes. Texts that are
+ * too expensive to compare as a whole are split at these lines. To find them, all other lines are replaced by numbers
+ * that match nothing.
  */
 function anchorsOf(base: readonly string[], lines: readonly string[]): Pair[] {
   const single = (all: readonly string[], other: number): (string | number)[] => {

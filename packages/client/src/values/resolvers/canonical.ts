@@ -7,8 +7,8 @@ import { hex } from "#platform";
 import { isBytes } from "../../base/is-bytes.js";
 
 /**
- * JSON with sorted fields. Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their
- * own.
+ * Returns JSON with sorted fields, so that equal values have the same text, by which they can be compared and sorted.
+ * Values that JSON cannot represent (dates, bytes, bigints, maps, sets) have a form of their own.
  * @throws RangeError if the value is nested too deeply
  */
 export function canonical(value: unknown, depth = 0): string {

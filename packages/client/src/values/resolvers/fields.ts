@@ -109,7 +109,8 @@ function fieldOf({ steps: [field] }: OpenPath): string {
 
 /**
  * Whether a conflict is about a top-level field, and consists only in some siblings lacking that field. The other
- * siblings agree on its value, and it is not known whether the field was added or removed.
+ * siblings agree on its value, and it is not known whether the field was added or removed. Such a field is kept even
+ * with `otherwise: "refuse"`.
  */
 function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
   return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
@@ -127,7 +128,8 @@ function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
 /**
  * Returns the siblings whose values the program's function for a field must merge, the oldest first. `open` is the
  * first conflict in that field, if there is one. If it is about the field's whole value, and not about the order of a
- * list, the result is the siblings that have its conflicting values. Otherwise it is all siblings.
+ * list, the result is the siblings that have its conflicting values, so that a sibling which has left the field
+ * unchanged does not bring back the old value. Otherwise it is all siblings.
  */
 function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
   const places =

@@ -41,6 +41,7 @@ export class LwwAdvice {
 
   /**
    * Suppresses, for this bucket, the warning that it is read with last-write-wins although the cluster keeps siblings.
+   * This is for callers whose writes replace the siblings that they have read, so that none accumulate.
    */
   waive(bucket: string): void {
     this.#asked.add(bucket);

@@ -189,7 +189,8 @@ export class PatchStart {
 
   /**
    * `at` is a path in `result`, the patched value. If the patch assigns that path or one above it, this returns where
-   * the value for `at` is in the patch's own JSON. Otherwise it returns undefined.
+   * the value for `at` is in the patch's own JSON. A default for `at` must be added there, since the patch would
+   * overwrite one in the old value. Otherwise it returns undefined.
    */
   #inPatch(result: unknown, at: Path): Path | undefined {
     for (const [names, inPatch] of this.patch.assigned.toReversed()) {

@@ -100,7 +100,8 @@ export class Rebuilt {
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
   /**
    * For each changed object in `value`, the stored fields that the schema drops from its output. Each field name maps
-   * to the field's values in the stored versions.
+   * to the field's values in the stored versions. The caller tests which of these fields the schema reads, as it does
+   * the old name of a renamed field.
    */
   readonly hidden = new Map<unknown, ReadonlyMap<string, unknown[]>>();
   #identified: Map<string, Part | undefined> | undefined;

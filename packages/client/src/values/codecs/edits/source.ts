@@ -49,7 +49,8 @@ const EARLIER_MAX = 16;
 
 /**
  * Computes the new {@link Source.earlier} after the source's bytes have been decoded once more, to `value`. The
- * previous result of decoding them is added to that list if it differs from `value`, as it does with random defaults.
+ * previous result of decoding them is added to that list if it differs from `value`, as it does with random defaults,
+ * because the program may still write an edit of that previous result.
  */
 export function earlierThan(value: unknown, source: Source | undefined): Source["earlier"] {
   const last = originOf(source?.value)?.reading;

@@ -23,7 +23,7 @@ interface Start {
   readonly difference: Difference;
   /**
    * The encoded `difference` between the stored value and the form that the program has edited, as a write request
-   * carries it.
+   * carries it. The node needs it to tell the writer's own changes from what the schema or a migration has changed.
    */
   readonly bytes: Uint8Array;
 }
@@ -56,7 +56,8 @@ const starts = new WeakMap<Uint8Array, Start>();
 
 /**
  * Given the encoded result of an edit, returns how the value that the program started from (migrated, and with those of
- * the schema's defaults that the write stores) differed from the stored one. Undefined if they did not differ.
+ * the schema's defaults that the write stores) differed from the stored one. The write's change record needs this, so
+ * that the difference does not count as a change by the writer. Undefined if they did not differ.
  */
 export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);

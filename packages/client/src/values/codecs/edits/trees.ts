@@ -94,8 +94,9 @@ export function printOf(value: unknown): string {
 }
 
 /**
- * Replaces each {@link Digits}, a JSON number that is held as its stored text, in a value with `numberOf(text)`. Only
- * the objects and arrays that contain one are copied.
+ * Replaces each {@link Digits}, a JSON number that is held as its stored text, in a value with `numberOf(text)`,
+ * because a schema would reject a `Digits`, and `JSON.stringify` would lose its digits. Only the objects and arrays
+ * that contain one are copied.
  */
 export function withoutDigits(value: unknown, numberOf: (text: string) => unknown): unknown {
   if (value instanceof Digits) return numberOf(value.text);
