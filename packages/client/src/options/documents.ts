@@ -20,7 +20,8 @@ export interface DocumentsOptions<T, In = unknown, Index extends string = string
 export interface Document<T> {
   /**
    * The merged value. Where there is a conflict, it has the newest of the conflicting values, but a concurrent delete
-   * never hides the document. If the schema rejects the merged value, this is the newest version that it accepts.
+   * never hides the document. If the schema rejects the merged value, this is the newest version that it accepts, if
+   * there is one.
    */
   readonly value: T;
   /**
@@ -32,7 +33,8 @@ export interface Document<T> {
   /**
    * The causal context of this read. To save an edit of `value`, pass this context to `put`, or pass this whole result
    * as its option `base`. That keeps the changes that others have made since. Use a context for one such put only, and
-   * base the next put on the result of that one.
+   * base the next put on the result of that one. The cluster recognizes a repeated put by its context, and rejects a
+   * different put with the same context.
    */
   readonly context: string;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */

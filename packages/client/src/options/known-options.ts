@@ -15,8 +15,9 @@ import { checkOwnOptions } from "./option-check.js";
 import { CALLS, type CallName } from "./calls.js";
 
 /**
- * Matches the names of the reads, such as `documents.get`, that normally only warn of an unknown option. All other
- * calls reject one, including `count`.
+ * Matches the names of the reads, such as `documents.get`, that only warn of an unknown option, unless the program
+ * seems to rely on it. They are lenient because a program may pass one object to its reads and its writes. All other
+ * calls reject an unknown option, including `count`.
  */
 const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
 /**
@@ -131,7 +132,10 @@ function isConsistent(call: string): boolean {
   return call.startsWith("consistent") || call.startsWith("tx.");
 }
 
-/** Matches the names of options by which a program may mean to make a write conditional, such as `ifMatch` or `nx`. */
+/**
+ * Matches the names of options by which a program may mean to make a write conditional, such as `ifMatch` or `nx`. A
+ * write that does not support such an option fails with an error that names the conditions which it does take.
+ */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
 /**
  * The options that say which read a write is based on. An undefined value in them means that the read found nothing.

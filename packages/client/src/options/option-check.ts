@@ -95,7 +95,10 @@ const OWN = {
     isNumber(msOf(value, "delay"), 0, 60_000) ? undefined : `delay is 0-60000 ms, not ${shown(value)}`,
 } satisfies Record<string, Check>;
 
-/** The options whose values this file does not validate, because the code that uses them does. */
+/**
+ * The options whose values this file does not validate, because the code that uses them does. They are listed so that
+ * the compiler rejects an option of a call (calls.ts) whose validation has been forgotten.
+ */
 type CheckedInUse =
   | "also"
   | "base"

@@ -25,7 +25,8 @@ export interface OpenEditor {
 export interface HeldSaves {
   /**
    * Resolves when the saves that the editor had in flight when it was paused have finished. The result is the save that
-   * the cluster has stored since the pause, if there is one.
+   * the cluster has stored since the pause, if there is one. The delete may have to remove that version too, or it
+   * would keep the document alive.
    */
   readonly stored: Promise<StoredSave | undefined>;
   /**
@@ -37,7 +38,8 @@ export interface HeldSaves {
 
 export interface StoredSave {
   /**
-   * The causal context that the save was based on. The field `context` is the one that the save's response returned.
+   * The causal context that the save was based on. The field `context` is the one that the save's response returned. If
+   * a delete that ran meanwhile covers `from`, the client deletes the saved version too, by using `context`.
    */
   readonly from: string;
   readonly context: Uint8Array;

@@ -1,7 +1,7 @@
 /**
  * The options and results of a transport's requests. They mirror the options of a bucket's calls, but durations are
- * numbers of milliseconds, and contexts are bytes. These types have a file of their own, so that a program that imports
- * them compiles without Node's types.
+ * plain numbers (seconds for `ttl`, otherwise milliseconds), and contexts are bytes. These types have a file of their
+ * own, so that a program that imports them compiles without Node's types.
  */
 import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./user-options.js";
@@ -40,7 +40,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly isImpatient?: boolean | undefined;
   /**
    * Whether this request continues a call that is already under way, like the write of an update. If the client has too
-   * many requests in flight, this request is sent before the new calls that are queued.
+   * many requests in flight, this request is sent before the new calls that are queued, so that its call waits behind
+   * them only once.
    */
   readonly isNextStep?: boolean | undefined;
   /**
@@ -55,7 +56,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly queueMs?: number | undefined;
   /**
    * Set if this request is part of a call for many keys, such as `getMany`. Once one request of that call was sent, an
-   * overloaded client no longer rejects the others early to shorten its queue.
+   * overloaded client no longer rejects the others early to shorten its queue. Otherwise nearly every such call would
+   * lose some of its keys.
    */
   readonly bulk?: Bulk | undefined;
 }
@@ -64,7 +66,7 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
 export interface HedgeOptions extends CallOptions {
   /**
    * After this many milliseconds without a response, the client also sends the read to a second member. The first
-   * response is used.
+   * response is used, so that one slow member does not delay the read.
    */
   readonly hedgeMs?: number | undefined;
 }
@@ -103,7 +105,7 @@ export interface GetOptions
   /**
    * Called before each retry of the read. A retried read of an update has a `lostForMs` above 0, as if the update had
    * lost against a concurrent write, so the owner makes other updates of the key wait for it. An update of a document
-   * learns of that through this function.
+   * learns of that through this function, because it must release the waiting updates if it then writes nothing.
    */
   readonly onRetry?: (() => void) | undefined;
 }

@@ -57,7 +57,7 @@ export interface RequestTrace {
   hedged: boolean;
   /** Milliseconds from start to end; 0 before the end. */
   durationMs: number;
-  /** The number of versions that a `get` has found. Other operations do not set it. */
+  /** The number of versions that a `get` has found, not counting deleted ones. Other operations do not set it. */
   siblings?: number;
   /**
    * For a `get`, `put` or `delete` that has succeeded: how many responses the quorum needed and received, and how many

@@ -115,7 +115,7 @@ export interface BucketModel<Index extends string = string> {
   readonly merge?: MergeRules | undefined;
   /**
    * Secondary indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has an index of that name with
-   * different paths, `find` fails.
+   * different paths or a different `local`, `find` fails.
    */
   readonly indexes?: { readonly [Name in Index]: IndexSetting } | undefined;
 }

@@ -53,8 +53,9 @@ function ofSamples<T>(samples: readonly T[], cases: number, seed: number, judge:
 }
 
 /**
- * Yields all triples of `samples` if there are at most `cases` of them, beginning with the first samples. Otherwise it
- * yields `cases` random ones, which depend on `seed`.
+ * Yields the groups of three values on which a resolver is tested. These are all triples of `samples` if there are at
+ * most `cases` of them, beginning with the first samples. Otherwise it yields `cases` random ones, which depend on
+ * `seed`.
  */
 function* triplesOf<T>(samples: readonly T[], cases: number, seed: number): Generator<readonly T[]> {
   const { length } = samples;

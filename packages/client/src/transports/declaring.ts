@@ -27,7 +27,8 @@ import type { FindPage, FindQuery, Transport } from "../port/transport.js";
 
 /**
  * If the merge rules of a deleted bucket could not be added again, as during a network partition, the client makes no
- * new attempt for this long. Writes continue without the rules meanwhile.
+ * new attempt for this long, so that not every write waits for one to fail. Writes continue without the rules
+ * meanwhile.
  */
 const RESTORE_PAUSE_MS = 30_000;
 

@@ -40,7 +40,10 @@ export function disputesOf(bucket: string, declared: MergeRules, { merge, confli
   return disputes;
 }
 
-/** Whether two values differ at the path of a merge rule, in which `*` stands for every element or field. */
+/**
+ * Whether two values differ at the path of a merge rule, in which `*` stands for every element or field. This tells
+ * whether a write changes a path for which the bucket has another rule than the program declares.
+ */
 export function differAt(path: string, before: Json | undefined, after: Json | undefined): boolean {
   const differ = ([name, ...below]: readonly string[], a: Json | undefined, b: Json | undefined): boolean => {
     if (name === undefined) return !sameJson(a, b);

@@ -1,7 +1,7 @@
 /**
  * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
- * when the client first uses it. If the bucket is deleted later, a write gives it that kind again, but a read normally
- * does not (I552).
+ * when the client first uses it. If the bucket is deleted later, a write gives it that kind again. A read does not
+ * recreate a strongly consistent bucket, except for a new watch of sort keys (I552).
  */
 import { KvorumError, TimeoutError } from "../base/errors.js";
 import { isPassing } from "../base/retryable.js";
@@ -18,7 +18,10 @@ import { now } from "../base/waits/time.js";
  */
 const MORE_TIME_MS = 100;
 
-/** A pending request for a bucket's settings, and the deadline of the call that sent it. */
+/**
+ * A pending request for a bucket's settings, which concurrent calls share. `endMs` is the deadline of the call that
+ * sent it, so that a call with more time can try again if the request times out.
+ */
 interface Asking {
   readonly answered: Promise<void>;
   readonly endMs: number;
@@ -29,7 +32,8 @@ export abstract class BucketKinds {
   protected readonly transport: Transport;
   /**
    * The buckets that this client believes to be of the kind that the program has asked for, such as ordered or strongly
-   * consistent. The value says whether the token may read the bucket's settings.
+   * consistent. The value says whether the token may read the bucket's settings, and so whether the client can check
+   * the kind again.
    */
   protected readonly known = new Map<string, boolean>();
   /** The pending request for each bucket's settings, which concurrent calls share. */

@@ -1,6 +1,7 @@
 /**
- * A lossy set of the keys that a program has recently read. Every read adds to it, so it must be very cheap: each key
- * is hashed to one of a fixed number of slots, and overwrites whatever key was there.
+ * A lossy set of the keys that a program has recently read, by which the client warns of a put that follows a read
+ * without passing its context. Every read adds to it, so it must be very cheap: each key is hashed to one of a fixed
+ * number of slots, and overwrites whatever key was there.
  */
 import { nameOf, type Key } from "../base/key.js";
 

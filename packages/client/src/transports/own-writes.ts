@@ -15,7 +15,10 @@ import type { Transport } from "../port/transport.js";
 
 interface OwnWrite {
   readonly context: Uint8Array;
-  /** The write's sequence number among all writes of this client, in the order in which they began. */
+  /**
+   * The write's sequence number among all writes of this client, in the order in which they began. It tells which of
+   * two overlapping writes of a key is the later one, whose context is kept.
+   */
   readonly place: number;
 }
 
@@ -28,7 +31,10 @@ interface OwnWrite {
 const NO_CONTEXT = new Uint8Array(0);
 
 export class OwnWritesTransport extends TransportAround {
-  /** The client's latest write of each recently written key, by `nameOf(bucket, key)`. */
+  /**
+   * The client's latest write of each recently written key, by `nameOf(bucket, key)`. The key's next put without a
+   * context is sent with that write's context, so that it replaces that write.
+   */
   readonly #writes: Recent<OwnWrite>;
   /**
    * The keys that the program has recently read, and not written since. A put of such a key without a context causes a

@@ -59,7 +59,10 @@ interface Value<T> extends PutEntry {
   readonly item: T;
 }
 
-/** The values that are sent in one message. Their keys all have the same member as their first owner. */
+/**
+ * The values that are sent in one message. Their keys all have the same member as their first owner, because a member
+ * writes only those values of a batch whose keys it owns.
+ */
 class Batch<T> {
   readonly values: Value<T>[] = [];
   bytes = 0;

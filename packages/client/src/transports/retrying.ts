@@ -1,8 +1,8 @@
 /**
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause,
- * until the call's deadline. Watches and subscriptions are left to retry by themselves. Every write has an idempotency
- * key, by which the nodes recognize a retry and do not apply it a second time (I72). SPEC.md lists the exceptions, such
- * as a network partition.
+ * until the call's deadline. Watches and subscriptions are left to retry by themselves. Every write of keys has an
+ * idempotency key, by which the nodes recognize a retry and do not apply it a second time (I72). SPEC.md lists the
+ * exceptions, such as a network partition.
  */
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
@@ -72,7 +72,8 @@ interface CallTime {
   readonly isDefault: boolean;
   /**
    * By how many milliseconds the client's default timeout exceeds its usual value, to allow for a connection with high
-   * latency. This part is left out when the call's time is divided among its attempts.
+   * latency. This part is left out when the call's time is divided among its attempts, because the connection adds the
+   * latency to each attempt itself.
    */
   readonly grownMs: number;
   readonly window: CallWindow;
@@ -280,8 +281,8 @@ function limitMs({ isDefault }: CallTime, leftMs: number): number {
 
 /**
  * Returns the timeout for one attempt: half of the time that is left, but at least `ATTEMPT_MIN_MS` if that much is
- * left. The allowance for network latency (`grownMs`) is left out first, because the connection adds the latency to
- * each attempt itself.
+ * left. The other half remains for retries, in case the member does not respond. The allowance for network latency
+ * (`grownMs`) is left out first, because the connection adds the latency to each attempt itself.
  */
 function attemptMs({ grownMs }: CallTime, leftMs: number): number {
   const ownMs = Math.max(leftMs - grownMs, Math.min(leftMs, sharedLimits.requestTimeoutMs));

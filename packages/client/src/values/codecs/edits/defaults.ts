@@ -65,7 +65,8 @@ function isData(value: unknown): boolean {
 /**
  * Whether one of `pointers` refers to the path `at` of `stored`, or to something inside the value at that path. The
  * pointers come from merge rules, indexes or a patch. Their segments may be `*`, or select a list element by a field,
- * as in `sku=pen`.
+ * as in `sku=pen`. Callers use this to find the schema's defaults that the nodes would need, and cannot compute
+ * themselves.
  */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {

@@ -94,7 +94,8 @@ function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator
 
 /**
  * In the objects that the program has changed, finds the stored fields that the schema reads but does not output, such
- * as the old name of a renamed field. Each is tested by removing it, and checking whether the schema's output changes.
+ * as the old name of a renamed field. An edit may have to change or remove such a field before a read shows the
+ * program's change. Each is tested by removing it, and checking whether the schema's output changes.
  */
 function* consumedFields(form: Form, { roots: [root] }: Basis, { hidden }: Rebuilt): Steps<Set<string>> {
   const names = [...new Set([...hidden.values()].flatMap((each) => [...each.keys()]))];
@@ -117,8 +118,10 @@ function without(hidden: string, stored: unknown, shown: unknown): unknown {
 }
 
 /**
- * Whether `read` has the same value as `old` and `next` wherever those two agree. The parts in which they differ, such
- * as the program's changes or a schema's random defaults, are ignored.
+ * Whether an attempted change of the stored value leaves the rest of the schema's output as it was. `read` is the
+ * output after that change, and must have the same value as the earlier output `old` wherever `old` and `next` agree.
+ * `next` is the program's edited value, or a second output for the unchanged one. The parts in which those two differ,
+ * such as the program's changes or a schema's random defaults, are ignored.
  */
 function keepsRest(old: unknown, next: unknown, read: unknown): boolean {
   if (same(old, next)) return same(next, read);

@@ -1,4 +1,7 @@
-/** Matches each element of a list to the element of an earlier list that it was made from. */
+/**
+ * Matches each element of a list to the element of an earlier list that it was made from. A write needs this so that an
+ * element which was moved or edited keeps its stored form, including the fields that a schema hides.
+ */
 import { hasFields, member, namesIn, printOf } from "./trees.js";
 
 type List = readonly unknown[];

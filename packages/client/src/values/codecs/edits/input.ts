@@ -32,7 +32,8 @@ export function withInput(input: unknown, output: unknown, latest: unknown): unk
 
 /**
  * Returns the text `latest` with the characters put back that the schema has trimmed from the start or the end of the
- * user's `input` to give `output`. They are not put back where other users have since changed that first or last line.
+ * user's `input` to give `output`, so that a space does not vanish while the user is typing. They are not put back
+ * where other users have since changed that first or last line.
  */
 function textWithInput(input: string, output: string, latest: string): string {
   const start = input.indexOf(output);

@@ -28,7 +28,8 @@ export interface Checked {
   readonly output: unknown;
   /**
    * For each object in `input` that the program has changed, the fields that the write must keep although the schema
-   * drops them from its output. Each field name maps to the field's values in the stored versions.
+   * drops them from its output. The program has never seen them, and another program may need them. Each field name
+   * maps to the field's values in the stored versions.
    */
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
