@@ -52,7 +52,8 @@ export function encoded<T>(
 /**
  * Like `encoded`, for a value that the program has made by editing the stored value `source`. With a schema, the parts
  * that the program has not changed normally stay as they are stored there. One exception is that the schema's defaults
- * are written at the paths of merge rules and indexes (`pointersOf`).
+ * are written at the paths of merge rules and indexes (`pointersOf`), because the cluster needs those values and does
+ * not know the schema.
  */
 export function encodedEdit<T>(
   place: Place<T>,
@@ -146,9 +147,9 @@ export function refuseValue(cause: unknown, advice = ""): never {
 }
 
 /**
- * Checks that a codec's `encode` has returned bytes, and copies them. A codec in plain JavaScript may return anything.
- * Without the check, a string would be stored as zeros, undefined would delete the key, and an ArrayBuffer would crash
- * an embedded node.
+ * Checks that a codec's `encode` has returned bytes, and copies them, because the codec may reuse its buffer while the
+ * write still needs them. A codec in plain JavaScript may return anything. Without the check, a string would be stored
+ * as zeros, undefined would delete the key, and an ArrayBuffer would crash an embedded node.
  */
 function copiedBytes(given: unknown): Uint8Array {
   if (isBytes(given)) return copyOf(given);
@@ -157,7 +158,10 @@ function copiedBytes(given: unknown): Uint8Array {
   throw new TypeError(`the codec's encode must return a Uint8Array, such as Buffer.from(…), not ${kind}`);
 }
 
-/** Whether `given` is a list of bytes other than a Uint8Array, such as an array of numbers or an Int8Array. */
+/**
+ * Whether `given` is a list of bytes other than a Uint8Array, such as an array of numbers or an Int8Array. A codec's
+ * `encode` may return such a list, which is then converted instead of rejected.
+ */
 function isByteList(given: unknown): given is ArrayLike<number> {
   if (Array.isArray(given)) return given.every((each) => Number.isInteger(each) && each >= -128 && each <= 255);
   return ArrayBuffer.isView(given) && "BYTES_PER_ELEMENT" in given && given.BYTES_PER_ELEMENT === 1;

@@ -63,8 +63,9 @@ export interface Asked<T> {
 /**
  * Returns a put's message marked as a possible retry, so that the coordinator looks for an earlier attempt instead of
  * applying the write twice. The result also says how long ago the first attempt began, if that is known: the age in
- * `message`, which is 0 for a first attempt, plus `afterMs`. Any message other than a put or delete with an idempotency
- * key is returned unchanged.
+ * `message`, which is 0 for a first attempt, plus `afterMs`. A strongly consistent bucket needs that age to tell
+ * whether it may have dropped that attempt's receipt. Any message other than a put or delete with an idempotency key is
+ * returned unchanged.
  */
 export function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;

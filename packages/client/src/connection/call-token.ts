@@ -20,7 +20,8 @@ export class CallToken {
   generation = 0;
   /**
    * Whether the call has already been repeated with a new token after an `unauthorized` error. If so, it does not make
-   * the client discard another token, unless it is a watch and a member has accepted the current token before.
+   * the client discard another token, or it could go on renewing tokens that are all rejected. The exception is a
+   * watch, which can outlast many tokens, if a member has accepted the current one before.
    */
   hasRenewed = false;
   /**

@@ -71,7 +71,10 @@ export class Call<T> implements Waiter {
   #message: Message;
   #member: Member | undefined;
   #tried: readonly Member[];
-  /** Whether an earlier attempt may have reached a member. */
+  /**
+   * Whether an earlier attempt may have reached a member. If so, the request is sent again only if it is repeatable,
+   * and a write that fails has the effect `unknown`.
+   */
   #mayHaveArrived = false;
   /**
    * Why the call's attempts have failed, for its final error. It is created at the first failure, because most calls

@@ -55,7 +55,8 @@ export interface ClientOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * If the client last requested the ring longer ago than this when a call starts, it requests a new one in the
-   * background. The requests of a watch over a URL do not trigger that.
+   * background. The requests of a watch over a URL do not trigger that, because a web page that only watches needs no
+   * ring.
    */
   readonly ringMaxAgeMs?: number;
   /** The clock for timers and deadlines. Tests pass their own. */

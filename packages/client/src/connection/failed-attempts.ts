@@ -32,15 +32,18 @@ export class FailedAttempts {
     this.#reasons.push(reason);
   }
 
-  /** Notes that the request was not sent to a member, because no connection to it was open. */
+  /**
+   * Notes that the request was not sent to a member, because no connection to it was open. The call's final error may
+   * quote `reason`.
+   */
   unsent(reason: string): void {
     this.#isForeign = false;
     this.note(reason);
   }
 
   /**
-   * Notes that the connection to a member has failed or was refused. `isForeign` means that the process at that address
-   * speaks another protocol.
+   * Notes that the connection to a member has failed or was refused, which decides the kind of the call's final error.
+   * `isForeign` means that the process at that address speaks another protocol.
    */
   lost(reason: string, isForeign: boolean, refusal: RefusalKind | undefined): void {
     this.#isForeign &&= isForeign;

@@ -10,7 +10,7 @@ import { now, timeOutAfter } from "../base/waits/time.js";
 
 /**
  * While a new client has no ring yet, the time between two of its requests for it. The next request is sent even if the
- * previous one is still pending.
+ * previous one is still pending, so that a seed which does not respond does not hold up `connect`.
  */
 const ASK_AGAIN_MS = 250;
 const LOOPBACK = /^(127\.|::1$)/;

@@ -105,7 +105,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #queuedBytes = 0;
   #takenBytes = 0;
   #flushComes = false;
-  /** The number of frames that were queued since the last write to the socket. */
+  /**
+   * The number of frames that were queued since the last write to the socket. At `FRAMES_ENOUGH`, they are sent without
+   * waiting for the end of the event loop's turn.
+   */
   #gathered = 0;
   #paused = false;
   #state: "open" | "ending" | "closed" = "open";
@@ -184,7 +187,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   /**
    * The total size of all frames that were given to this connection, whether they are sent or still queued. It is the
-   * offset in the outgoing stream at which the next frame begins.
+   * offset in the outgoing stream at which the next frame begins. The client uses these offsets to estimate how much
+   * data is still in transit.
    */
   get streamBytes(): number {
     return this.#takenBytes + this.#queuedBytes;
@@ -195,7 +199,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#paused;
   }
 
-  /** Whether a frame has arrived only in part so far. */
+  /**
+   * Whether a frame has arrived only in part so far. That may be a large message on a slow network, which delays all
+   * that follow it.
+   */
   get isInFrame(): boolean {
     return this.#parser.heldBytes > 0;
   }
@@ -237,7 +244,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   /**
    * Whether the other side has closed or reset the connection, as opposed to this side closing it or another socket
-   * error ending it. A member does that, for example, if the handshake message does not arrive in time.
+   * error ending it. A member does that, for example, if the handshake message does not arrive in time, so the client
+   * may then report a slow token function as the cause.
    */
   get isCutOff(): boolean {
     return this.#isCutOff;

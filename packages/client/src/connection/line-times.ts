@@ -27,13 +27,13 @@ const TRANSFER_BYTES = 8 * 1024;
 
 export class LineTimes {
   /**
-   * The estimated round-trip time: the shortest time that the handshake or the response to any request has taken, but
-   * at most `ROUND_TRIP_MAX_MS`. It is 0 if that is negligible.
+   * The estimated round-trip time, by which the client extends its timeouts. It is the shortest time that the handshake
+   * or the response to any request has taken, but at most `ROUND_TRIP_MAX_MS`. It is 0 if that is negligible.
    */
   roundTripMs = 0;
   /**
    * How many bytes of the outgoing stream the member is known to have read, because it has responded to the request
-   * that ends there.
+   * that ends there. The bytes beyond that may still be in transit, which can explain a late response.
    */
   #confirmedBytes = 0;
   /**
@@ -73,8 +73,9 @@ export class LineTimes {
   }
 
   /**
-   * Notes that a response has arrived. `streamBytes` is the offset in the outgoing stream at which its request ends.
-   * `tookMs` is the time from request to response. If that is less than `roundTripMs`, it becomes the new estimate.
+   * Notes that a response has arrived. `streamBytes` is the offset in the outgoing stream at which its request ends, so
+   * nothing before that is in transit any more. `tookMs` is the time from request to response. If that is less than
+   * `roundTripMs`, it becomes the new estimate.
    */
   answered(streamBytes: number, tookMs: number): void {
     if (streamBytes > this.#confirmedBytes) this.#confirmedBytes = streamBytes;

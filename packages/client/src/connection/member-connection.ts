@@ -69,7 +69,10 @@ export interface Waiter {
   readonly expiresAtMs: number;
   /** When the request times out at the latest, however slow the network is. */
   readonly latestMs: number;
-  /** Whether the request times out early if the member stops responding, even to pings. */
+  /**
+   * Whether the request times out early if the member stops responding, even to pings. This is for requests that are
+   * retried after a timeout, so that the retry can begin sooner.
+   */
   readonly isImpatient: boolean;
   /**
    * Whether the request is a long poll of a watch or a subscription. Such a request only waits for changes, so it can
@@ -89,7 +92,10 @@ export interface Waiter {
   readonly needsCheck: boolean;
   /** Whether the request is sent to another member if this member stops responding while others still do. */
   readonly isMovable: boolean;
-  /** The offset in the connection's outgoing byte stream at which the request ends. The connection sets it. */
+  /**
+   * The offset in the connection's outgoing byte stream at which the request ends. The connection sets it, and learns
+   * from the response that the member has read the stream up to there.
+   */
   streamBytes: number;
   answered(message: Message): void;
   /**
@@ -112,7 +118,8 @@ export interface Waiter {
 
 /**
  * How a connection has ended. `wasGreeted` means that the handshake had completed, and `wasAwaited` that requests were
- * waiting for responses.
+ * waiting for responses. These decide whether the client backs off from the member, which it does not if an idle
+ * connection has ended.
  */
 export interface Ending {
   readonly wasGreeted: boolean;
@@ -296,7 +303,10 @@ export class MemberConnection {
     if (!hasUrls) this.#frames.check(nowMs, lineMs);
   }
 
-  /** Releases the requests that are waiting for this connection to open, so that they choose a member again. */
+  /**
+   * Releases the requests that are waiting for this connection to open, so that they choose a member again. That is
+   * done if another connection is ready first, or if this one is being replaced.
+   */
   resumeHeld(): void {
     for (const waiter of this.#release(() => true)) waiter.resume();
   }

@@ -157,7 +157,7 @@ export class Member {
 
   /**
    * Stops using the current connection for new requests, but lets its pending requests finish. The next request opens a
-   * new connection.
+   * new connection, which can present a new token, or reach another node behind a URL.
    */
   retire(): void {
     this.#bypass?.retire();
@@ -251,7 +251,10 @@ export class Member {
     this.#connection?.tell(message);
   }
 
-  /** Lets the requests that wait for the connection to open choose a member again. */
+  /**
+   * Lets the requests that wait for the connection to open choose a member again, so that they can use another URL
+   * whose connection is ready.
+   */
   resumeHeld(): void {
     this.#connection?.resumeHeld();
   }

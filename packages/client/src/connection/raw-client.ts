@@ -98,8 +98,8 @@ export class RawClient implements Transport {
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /**
    * A random partition by which all watches of this client are routed. Over TCP they then go to one member, the first
-   * available owner of that partition. Another partition is drawn after a watch's request has failed, unless its caller
-   * has aborted it.
+   * available owner of that partition, which can share reads between them. Another partition is drawn after a watch's
+   * request has failed, unless its caller has aborted it.
    */
   #watchPartition: number | undefined;
   /**
@@ -125,8 +125,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Like {@link connect}, but sends nothing, and so has no ring yet. Calls must go through an `UnconnectedTransport`,
-   * which fetches the ring first.
+   * Like {@link connect}, but sends nothing, and so has no ring yet. This lets a client with the option `offline` start
+   * without a network. Calls must go through an `UnconnectedTransport`, which fetches the ring first.
    */
   static async unconnected(seeds: readonly Address[], options: ClientOptions): Promise<RawClient> {
     const dialer = await dialerFor(seeds, options.tls, Boolean(options.token));

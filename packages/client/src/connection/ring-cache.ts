@@ -35,8 +35,9 @@ export class RingCache {
   }
 
   /**
-   * Whether the membership has not changed since the bootstrap, so that the cluster has never had a second member. The
-   * ring's `version` begins with the number of membership events, and the bootstrap is the first event.
+   * Whether the membership has not changed since the bootstrap, so that the cluster has never had a second member. Such
+   * a cluster may be an accident: a seed that has lost its disk and has bootstrapped anew (lone-seed.ts). The ring's
+   * `version` begins with the number of membership events, and the bootstrap is the first event.
    */
   get isFirst(): boolean {
     return this.version.startsWith("1-");

@@ -27,7 +27,7 @@ export class SendTurn {
 
   /**
    * Lets the connections send as soon as the current callback has returned, instead of at the end of the event loop's
-   * turn.
+   * turn. This is for a web page that is being hidden or unloaded, and may run no further task.
    */
   hurry(): void {
     nextTick(this.#end);

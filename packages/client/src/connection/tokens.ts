@@ -46,8 +46,8 @@ export class Tokens {
   /** The error of the token function, if it has failed since it last returned a token. */
   failure: Error | undefined;
   /**
-   * If the token function has last returned a grant for a user other than `user`: that other user. The grant is not
-   * used, and the client acts as if it were signed out (I1285).
+   * If the token function has last returned a grant for a user other than `user`: that other user. A client belongs to
+   * one user, so the grant is not used, and the client acts as if it were signed out (I1285).
    */
   otherUser: string | undefined;
   /**
@@ -79,7 +79,10 @@ export class Tokens {
     return typeof this.given === "function";
   }
 
-  /** The user of the latest token that was not empty. It is undefined if that token is not a grant. */
+  /**
+   * The user of the latest token that was not empty. It is undefined if that token is not a grant. The client's offline
+   * data is stored under this user, who stays known while the token is missing or being renewed.
+   */
   get lastUser(): string | undefined {
     return claimsOf(this.#last).user;
   }
@@ -104,14 +107,17 @@ export class Tokens {
     return this.#asking;
   }
 
-  /** Lets the token function be called again at once, if it has failed and its backoff is still running. */
+  /**
+   * Lets the token function be called again at once, if it has failed and its backoff is still running. This is for
+   * when a browser is online again or its tab is shown, because the function may then succeed.
+   */
   hurry(): void {
     if (this.failure !== undefined) this.#askAgainMs = 0;
   }
 
   /**
-   * Calls the token function and returns its result, without making that the current token. Rejects if the result is
-   * neither a token nor empty.
+   * Calls the token function and returns its result, without making that the current token, so that the caller can
+   * first decide whether to use it. Rejects if the result is neither a token nor empty.
    */
   async fetch(): Promise<string> {
     const number = ++this.asks;
@@ -127,7 +133,8 @@ export class Tokens {
 
   /**
    * Makes `grant` the current token, if it is for the same user, and differs from the current one in its permissions,
-   * its limits or the key that has signed it. Returns whether it did so.
+   * its limits or the key that has signed it. Changing the token means reconnecting, which is useless for a grant that
+   * allows the same. Returns whether the token was replaced.
    */
   replace(grant: string): boolean {
     const given = claimsOf(grant);

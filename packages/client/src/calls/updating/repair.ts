@@ -78,7 +78,8 @@ function assign([owner, name, value]: Field): void {
 
 /**
  * Lists the fields of the old value `stored` that the schema has dropped or converted in the new value `result`,
- * although the update's function has not changed them in what it `returned`. Each comes with its stored value.
+ * although the update's function has not changed them in what it `returned`. Each comes with its stored value, so that
+ * it can be put back.
  */
 function lostIn(result: unknown, returned: unknown, stored: unknown): Field[] {
   // The function may have reordered the list, so the stored elements cannot be matched by index. Compare with the

@@ -44,8 +44,8 @@ function kindOf(value: unknown): string {
 }
 
 /**
- * Whether the update function has left its argument `given` unmodified, compared with the stored bytes. Returns false
- * if that cannot be determined.
+ * Whether the update function has left its argument `given` unmodified, compared with the stored bytes. If so, a result
+ * of another type is taken as intended, and not as a mistake. Returns false if that cannot be determined.
  */
 async function isUnchanged<T>(codec: Codec<T>, { bytes, contentType }: Held, given: T): Promise<boolean> {
   try {

@@ -26,7 +26,10 @@ export interface Held {
 /** Returns the value that an update starts from if the key has none (the option `initial`). */
 export type Initial = () => Held | Promise<Held>;
 
-/** The new value of a key. If the key had no value, `initial` is the initial value from which the new one was made. */
+/**
+ * The new value of a key. If the key had no value, `initial` is the initial value from which the new one was made. A
+ * merge uses that as the ancestor of the written value.
+ */
 export type Changed = Held & { readonly initial?: Uint8Array | undefined };
 
 /** The options that set a write's expiry. If neither is given, the value gets the bucket's TTL. */
@@ -56,7 +59,10 @@ export interface Target<T> {
 /** The oldest of several queued updates of a key that share one read. It sends that read for all of them. */
 export interface Leader {
   readonly key: Key;
-  /** How often this update's conditional write has failed because another client changed the key first. */
+  /**
+   * How often this update's conditional write has failed because another client changed the key first. After several
+   * such losses, the read of a strongly consistent key reserves it, so that other writers must wait.
+   */
   readonly losses: number;
 }
 
@@ -112,7 +118,8 @@ export interface Base {
    */
   readonly expiry?: Expiry;
   /**
-   * Whether `update` may start from this state, and be part of the write that follows. If it may not, it and the
+   * Whether `update` may start from this state, and be part of the write that follows. For example, it may not if its
+   * own resolver or codec could have made another value of the siblings that were read. If it may not, it and the
    * updates queued behind it wait for the next read. `isFirst` means that it would be the first update in the write.
    */
   readonly admits?: ((update: Caller, isFirst: boolean) => boolean) | undefined;

@@ -35,7 +35,10 @@ export class Update<T, Result = unknown> {
    * times out.
    */
   waitsFor: Wait = "turn";
-  /** How often this update's conditional write has failed because another client changed the key first. */
+  /**
+   * How often this update's conditional write has failed because another client changed the key first. A timeout error
+   * reports this, and a strongly consistent update that keeps losing reserves its key.
+   */
   losses = 0;
   /**
    * Whether `try` is currently waiting for the program's `change` function or for the codec. A timeout reports this.
@@ -158,8 +161,10 @@ export class Update<T, Result = unknown> {
 }
 
 /**
- * Returns the deadline for a request that several updates share: slightly before the latest of their deadlines. An
- * update's signal aborts the request only if that update is alone in it, and its write is unconditional (`runsOnce`).
+ * Returns the deadline for a request that several updates share: slightly before the latest of their deadlines, so that
+ * the last of them gets the cluster's reason for a failure instead of its own timeout. Aborting one update must not
+ * fail the others, so its signal aborts the request only if it is alone in it, and its write is unconditional
+ * (`runsOnce`).
  */
 export function sharedBy(updates: readonly Caller[]): Deadline {
   const { deadline, requests } = updates.reduce((last, each) =>
