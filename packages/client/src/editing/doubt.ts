@@ -113,7 +113,10 @@ function addsUp(before: Value, after: Value, now: { readonly value: Value } | un
   return [...countsOf(after)].some(([item, count]) => count > (olds.get(item) ?? 0));
 }
 
-/** Counts how often each element occurs in a list, or each line in a text. */
+/**
+ * Counts how often each element occurs in a list, or each line in a text. A count that a change raises shows an
+ * insertion, which a second save would repeat.
+ */
 function countsOf(value: Value): Map<string, number> {
   const items = typeof value === "string" ? value.split("\n") : isJsonList(value) ? value.map(canonicalJson) : [];
   const counts = new Map<string, number>();

@@ -5,7 +5,10 @@
 import type { ReadResult } from "../base/results/read-result.js";
 
 export interface EditorDevice {
-  /** How many of the editor's changes (calls of `set` or `remove`, counted from the first) the offline store has. */
+  /**
+   * How many of the editor's changes (calls of `set` or `remove`, counted from the first) the offline store has, so
+   * that they would survive a reload.
+   */
   readonly kept: number;
   /**
    * False once the offline store has been erased, as at sign-out. This editor then writes nothing more to it. From then
@@ -38,7 +41,10 @@ export interface EditorDevice {
    * cluster than the one that the client reaches now.
    */
   clusterOf(read: ReadResult): string | undefined;
-  /** @throws KvorumError if one user has made the unsaved changes, and the client is now signed in as another. */
+  /**
+   * Call it before a save, so that changes are not written in the wrong user's name.
+   * @throws KvorumError if one user has made the unsaved changes, and the client is now signed in as another.
+   */
   checkUser(): void;
   /**
    * Removes the offline store's entries of unsent changes to this document that are damaged or in an unknown format. It

@@ -271,7 +271,8 @@ export class EditorDriver<T> {
 
   /**
    * Reports the error of a save, and rejects the calls of `flush` and `close` that wait only for the user's first
-   * `changes` changes, or for fewer. By default it rejects them all.
+   * `changes` changes, or for fewer. By default it rejects them all. A limit is given for an invalid value, because a
+   * value that the user has set since may still be saved.
    */
   #fail(error: unknown, changes = Infinity): void {
     const { state, device } = this.draft;

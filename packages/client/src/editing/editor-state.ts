@@ -5,7 +5,7 @@
  * the two. Three parts of the state change independently. `footing` says whether the editor has a base yet, `life` how
  * far it is from being closed, and `write` what it may have sent to the cluster without getting a response:
  *
- *     footing   loading ──→ based          starting ──→ based        (the item of a list)
+ *     footing   loading ──→ based          starting ──→ based or loading        (the item of a list)
  *     life      open ──→ closing ──→ last-try ──→ ended              (any of these may be skipped)
  *     write     none ⇄ saving     none ⇄ deleting     in-doubt ──→ none, saving or deleting
  *               any of these ──→ asking ──→ none
@@ -200,7 +200,8 @@ export function questionOf({ write }: State): KvorumError | undefined {
 
 /**
  * The state of the editor's write. While the editor waits for `saveAgain` or `discard` (the state `asking`), this
- * returns the state that the write had before.
+ * returns the state that the write had before, because a write that may have been sent can still take effect during
+ * that wait.
  */
 export function unasked({ write }: State): Sent | InDoubt {
   return write.name === "asking" ? write.interrupted : write;
@@ -217,8 +218,9 @@ export function pendingOf(state: State): Pending | undefined {
 }
 
 /**
- * The newest save that may have been sent and has had no response. There can be several such saves if the page was
- * about to unload.
+ * The newest save that may have been sent and has had no response. There can be several such saves, because a page that
+ * is about to unload sends its latest changes without waiting for earlier responses. Those changes are sent as an edit
+ * of this save.
  */
 export function lastPendingOf(state: State): Pending | undefined {
   const sent = sentOf(state);

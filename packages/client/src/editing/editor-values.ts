@@ -15,7 +15,8 @@ interface Branch {
 
 /**
  * When an edited value is encoded, the schema's defaults are stored only at the paths that `Source.pointers` returns,
- * normally those of merge rules and indexes. This function returns every path, so that all defaults are stored.
+ * normally those of merge rules and indexes. This function returns every path, so that all defaults are filled in, and
+ * none looks like a change when two encoded values are compared.
  */
 const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
@@ -89,7 +90,8 @@ export class EditorValues<T> {
 
   /**
    * Returns a copy of the stored value `latest` that keeps the user's `input` wherever the schema has only normalized
-   * it, for example by trimming a text. `saved` is what was stored for that input.
+   * it, for example by trimming a text, so that a save does not alter what the user is typing. `saved` is what was
+   * stored for that input.
    */
   async withInput(
     input: T | undefined,

@@ -26,13 +26,17 @@ export class FlushWaiters {
   }
 
   /**
-   * Resolves the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer.
+   * Call it when the editor's first `changes` changes are saved or dropped. It resolves the calls of `flush` and
+   * `close` that wait for no later change.
    */
   resolve(changes: number): void {
     for (const { resolve } of this.#take(changes)) resolve();
   }
 
-  /** Rejects the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer. */
+  /**
+   * Rejects the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer.
+   * Calls that wait for later changes stay, because a later value may be saved where an invalid one was rejected.
+   */
   reject(changes: number, error: Error): void {
     for (const { reject } of this.#take(changes)) reject(error);
   }

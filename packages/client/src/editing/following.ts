@@ -15,7 +15,7 @@ export class Following {
   newest: ReadResult | undefined;
   /**
    * Whether `newest`, the newest known state of the document, has come from the cluster, and not from the offline
-   * store.
+   * store. Until it has, the editor reads the document before it saves.
    */
   isConfirmed = false;
   /** Whether the cluster may have a newer state that the watch will not report, so that the document must be read. */
@@ -144,9 +144,9 @@ export class Following {
 }
 
 /**
- * Builds, without a request, the state that a read would return for a key that was never written. `settings` is the
- * JSON with the bucket's merge rules that a response would carry. By default it has the rules that the program has
- * declared.
+ * Builds, without a request, the state that a read would return for a key that was never written. An editor starts from
+ * it if its document is new or known to be missing. `settings` is the JSON with the bucket's merge rules that a
+ * response would carry. By default it has the rules that the program has declared.
  */
 export function missingState(
   { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,

@@ -46,15 +46,19 @@ export class EnteredFields {
     });
   }
 
-  /** Whether a field that the user has changed is at the conflict's path, contains that path, or is inside it. */
+  /**
+   * Whether a field that the user has changed is at the conflict's path, contains that path, or is inside it. If so,
+   * one of the conflicting values may be the user's own.
+   */
   touches(conflict: Conflict): boolean {
     const path = fieldOf(conflict);
     return [...this.#paths.keys()].some((each) => each.startsWith(path) || path.startsWith(each));
   }
 
   /**
-   * Finds the conflicting value that is the user's own, by comparing each with `shown`, the document as the user last
-   * saw it. For a text, the closest match counts. Undefined if none matches, or if several texts match equally well.
+   * Finds the conflicting value that is the user's own, so that the editor can keep showing it. Each value is compared
+   * with `shown`, the document as the user last saw it. For a text, the closest match counts. Undefined if none
+   * matches, or if several texts match equally well.
    */
   ownValue(conflict: Conflict, shown: Json | undefined): { value: Json | undefined } | undefined {
     const value = valueAt(shown, conflict.steps);

@@ -29,9 +29,10 @@ export class Rebaser<T> {
   ) {}
 
   /**
-   * Whether {@link look} should run again. That is so if a newer stored state has arrived, if the state that the user's
-   * changes start from (the base) has changed, or if the editor has stopped waiting for a write. It is also so if the
-   * user has changed the value while the base is older than the newest state, because the changes may merge now.
+   * Whether {@link look}, which merges the newest stored state into the editor's value, should run again. That is so if
+   * a newer stored state has arrived, if the state that the user's changes start from (the base) has changed, or if the
+   * editor has stopped waiting for a write. It is also so if the user has changed the value while the base is older
+   * than the newest state, because the changes may merge now.
    */
   get hasNews(): boolean {
     const { following, latest, base, state } = this.draft;

@@ -51,7 +51,8 @@ export class Sender<T> {
 
   /**
    * The request of the newest save, if that was sent early because the page was about to unload, and {@link step} has
-   * not begun to wait for it yet.
+   * not begun to wait for it yet. A delete of the document by the same client waits for this request, so that the save
+   * cannot arrive after it and bring the document back.
    */
   get earlyRequest(): Promise<Edited> | undefined {
     const last = lastPendingOf(this.draft.state);
@@ -61,7 +62,8 @@ export class Sender<T> {
   /**
    * Takes the next step toward saving the user's changes: if an earlier write may have been sent and has had no
    * response, it decides whether that can safely be sent again. Otherwise it sends a new save or delete. `hasFailed`
-   * says that the previous call of this method has thrown.
+   * says that the previous call of this method has thrown. With the option `offline`, a read then first checks that the
+   * cluster is reachable.
    */
   async step(hasFailed: boolean): Promise<void> {
     const { draft } = this;
@@ -107,9 +109,9 @@ export class Sender<T> {
     const { following, device } = draft;
     const isGone = (): boolean => draft.base?.branch.bytes !== undefined && following.newest?.siblings.length === 0;
     const isSilent = following.ageMs > SILENCE_MAX_MS;
-    // Read before saving if the document seems deleted, if the known state is old, or if it has never come from the
-    // cluster. The last is the case for an item that the user has just added to a collection, for whose key the cluster
-    // may still have a tombstone.
+    // A save must not silently bring back a deleted document. So read before saving if the document seems deleted, if
+    // the known state is old, or if it has never come from the cluster. The last is the case for an item that the user
+    // has just added to a collection, for whose key the cluster may still have a tombstone.
     if (isGone() || isSilent || !following.isConfirmed) {
       const ask = (): Promise<ReadResult> => following.read();
       const read = (await (isSilent ? ask() : unlessPageEnds(ask))) ?? following.newest;

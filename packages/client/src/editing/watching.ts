@@ -36,7 +36,8 @@ export class Watching {
   /**
    * Passes each page of changes to `take`, until `signal` aborts or the client is closed. It never rejects. An error of
    * a request or of `take` is retried, and from the second failure in a row it is reported in `error`. The first
-   * request, and each one after a failure, asks for a response at once, instead of waiting for a change.
+   * request, and each one after a failure, asks for a response at once, instead of waiting for a change, so that the
+   * editor soon learns that the cluster is reachable.
    */
   async run(signal: AbortSignal, take: (page: ChangePage) => Promise<void>): Promise<void> {
     const { name: bucket, transport } = this.steps;

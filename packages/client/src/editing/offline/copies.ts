@@ -25,8 +25,8 @@ export class Copies {
   readonly #stopRewriting: () => void;
   #writing: Promise<void> | undefined;
   /**
-   * The offline store's keys of the copies that cannot be decoded. Unless they are overwritten first, `#writeMark`
-   * deletes these copies before it records that the store has a copy of every item of the collection.
+   * The offline store's keys of the copies that cannot be decoded. A read of the whole collection overwrites those
+   * whose items still exist. `#writeMark` deletes the rest, which nothing else would replace.
    */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
@@ -87,8 +87,9 @@ export class Copies {
   }
 
   /**
-   * Marks in the offline store that it has a copy of every item of the collection. Call it after the whole collection
-   * was read, and each item passed to {@link keep}.
+   * Marks in the offline store that it has a copy of every item of the collection, so that after a reload, a list
+   * editor can finish loading without the cluster. Call it after the whole collection was read, and each item passed to
+   * {@link keep}.
    */
   complete(): void {
     this.#isComplete = this.#isCompleteDue = true;
@@ -165,8 +166,9 @@ export class Copies {
   }
 
   /**
-   * Writes the entry which says that the offline store has a cached copy of every item of the collection. Copies that
-   * could not be decoded, and that were not overwritten since, are removed first.
+   * Writes the entry which says that the offline store has a cached copy of every item of the collection, so that a
+   * document without a copy counts as missing. Copies that could not be decoded, and that were not overwritten since,
+   * are removed first, because their items no longer exist.
    */
   async #writeMark(): Promise<void> {
     const { device } = this;

@@ -40,7 +40,8 @@ export class Device {
   onRequest: (event: Exclude<StoreEvent, { kind: "cleared" }>) => Promise<void> = async () => {};
   /**
    * The cluster and the user that the offline store's data belongs to. They are read from that store at first, and
-   * updated when this client reaches the cluster.
+   * updated when this client reaches the cluster. So even during an outage, an editor can note who has made its
+   * changes, and which cluster a new document is meant for.
    */
   owner: Owner = {};
   readonly #shared: SharedStore;
@@ -59,7 +60,10 @@ export class Device {
   #storedOwner: Owner | undefined;
   #storingOwner: Promise<void> | undefined;
   #trust: Promise<string> | undefined;
-  /** For each state that was loaded from the offline store, the ID of the cluster that it was originally read from. */
+  /**
+   * For each state that was loaded from the offline store, the ID of the cluster that it was originally read from. By
+   * it, an editor recognizes changes that were made for another cluster than the one that the client reaches.
+   */
   readonly #clusters = new WeakMap<ReadResult, string | undefined>();
   readonly #running = new Set<Promise<unknown>>();
   readonly #waiting: (() => void)[] = [];
@@ -128,7 +132,8 @@ export class Device {
 
   /**
    * Notes that the document's state `read` was loaded from the offline store, and originally came from `cluster`, which
-   * may not be the one that this client reaches.
+   * may not be the one that this client reaches. An editor does not save changes to a state of another cluster unless
+   * the program confirms that.
    */
   restored(read: ReadResult, cluster: string | undefined): ReadResult {
     this.#clusters.set(read, cluster);
@@ -136,8 +141,9 @@ export class Device {
   }
 
   /**
-   * The ID of the cluster that the document's state `read` came from. Undefined for a document that the user created
-   * offline, before any client of this offline store had reached a cluster.
+   * The ID of the cluster that the document's state `read` came from, by which an editor recognizes changes that were
+   * made for another cluster. Undefined for a document that the user created offline, before any client of this offline
+   * store had reached a cluster.
    */
   clusterOf(read: ReadResult): string | undefined {
     return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;

@@ -16,7 +16,10 @@ import type { Described } from "./pending.js";
 
 /** An editor's unsaved changes at one moment. */
 export interface Snapshot {
-  /** How many changes (calls of `set` or `remove`) the user had made in the editor when the snapshot was taken. */
+  /**
+   * How many changes (calls of `set` or `remove`) the user had made in the editor when the snapshot was taken. Once the
+   * snapshot is written, that many count as stored on the device.
+   */
   readonly changes: number;
   /**
    * The unsaved changes, in the form in which they are written to the offline store. The promise rejects if the
@@ -52,8 +55,9 @@ export class Keeper implements RecordEditor {
   #kept = 0;
   #owned: Owned | undefined;
   /**
-   * The user who has made the editor's unsent changes, or null for a client without a grant. Undefined while there are
-   * no changes, or while the user is unknown because no client of this offline store has reached the cluster yet.
+   * The user who has made the editor's unsent changes, or null for a client without a grant. It is stored with them, so
+   * that they are not sent after another user has signed in. Undefined while there are no changes, or while the user is
+   * unknown because no client of this offline store has reached the cluster yet.
    */
   #user: string | null | undefined;
   /**
@@ -101,7 +105,8 @@ export class Keeper implements RecordEditor {
 
   /**
    * The user who has made the editor's unsent changes, if the client is now signed in as a different user, and
-   * otherwise undefined. Null means that a client without a grant has made them.
+   * otherwise undefined. Null means that a client without a grant has made them. While this is not undefined, the
+   * changes are not sent, because they would be written in the wrong user's name.
    */
   get otherUser(): string | null | undefined {
     return this.#user === this.local.device.owner.user ? undefined : this.#user;

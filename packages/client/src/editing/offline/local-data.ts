@@ -108,7 +108,8 @@ export class LocalData {
 
   /**
    * Waits for the running reads and writes of the offline store, and releases this client's locks on unsent changes,
-   * which stay in the store. Call it after the client's transport is closed.
+   * which stay in the store. Call it after the client's transport is closed, so that this client no longer sends
+   * changes that another tab may now take over.
    */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());

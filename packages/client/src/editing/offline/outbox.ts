@@ -34,7 +34,7 @@ export interface Owned {
 export interface Adopted extends Unsent {
   /**
    * Whether the offline store's entry with these changes may be out of date, so that saves may have been sent that it
-   * does not mention.
+   * does not mention. The editor must then find out whether saving the changes could apply them twice.
    */
   readonly isInDoubt: boolean;
   /**
@@ -53,7 +53,10 @@ export interface RecordEditor {
   rewrite(): void;
   /** Drops the editor's unsaved changes, and removes them from the offline store. */
   discard(): Promise<void>;
-  /** The editor's unsaved changes, which may be newer than what the offline store has. Undefined if there are none. */
+  /**
+   * Describes the editor's unsaved changes for `kv.offline.pending()`. They may be newer than what the offline store
+   * has. Undefined if there are none.
+   */
   describe(): Promise<Described | undefined>;
 }
 
@@ -175,7 +178,10 @@ export class Outbox {
       );
   }
 
-  /** Like {@link discard}, but only for the unsent changes whose locks this client holds. */
+  /**
+   * Drops the unsent changes whose keys in the offline store begin with `prefix`, but only those whose locks this
+   * client holds. {@link discard} has each tab do this, because only the holder of a lock may remove its entry.
+   */
   async discardOwn(prefix: string): Promise<void> {
     const discard = (owned: Owned): Promise<void> => {
       owned.waiting = undefined;
@@ -223,7 +229,8 @@ export class Outbox {
 
   /**
    * Chooses and locks a new key in the offline store for the unsent changes of `editor`, without writing anything yet.
-   * `names` are the document's bucket, key and sort key.
+   * The lock comes first, so that no other tab can take the entry over and send it too. `names` are the document's
+   * bucket, key and sort key.
    */
   async create(names: readonly string[], editor: RecordEditor): Promise<Owned> {
     const key = keyOf("unsent", ...names) + randomUUID();

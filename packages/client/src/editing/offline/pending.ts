@@ -72,7 +72,10 @@ export async function pendingIn(outbox: Records): Promise<PendingChange[]> {
   return [...found.values()].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
 }
 
-/** The prefix of the offline store's keys for the unsent changes of a document that `pending()` has listed. */
+/**
+ * The prefix of the offline store's keys for the unsent changes of a document that `pending()` has listed.
+ * `kv.offline.discard()` removes the entries with this prefix.
+ */
 export function recordsOf(
   entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined },
 ): string {

@@ -79,7 +79,10 @@ export interface Unsent extends Owner, KeptValue {
   readonly bucket: string | undefined;
   readonly key: Key;
   readonly base: Base;
-  /** Why the last attempt to save was refused, if it was. */
+  /**
+   * Why the last attempt to save was refused, if it was. It is stored so that `kv.offline.pending()` can show it in
+   * other tabs.
+   */
   readonly refusal?: { readonly code: KvorumError["code"]; readonly message: string } | undefined;
   /**
    * A save that may have been sent, and has had no response. `sentAtMs` is the time (`Date.now()`) of its first
@@ -90,7 +93,10 @@ export interface Unsent extends Owner, KeptValue {
   readonly pending?:
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
     | undefined;
-  /** Whether a delete of the document may have been sent. */
+  /**
+   * Whether a delete of the document may have been sent. The editor that restores this entry then completes that delete
+   * before it saves any later change.
+   */
   readonly isDeleting: boolean;
   /**
    * The key of a marker in the offline store (the trust key), which is deleted if a later write of these changes fails.
