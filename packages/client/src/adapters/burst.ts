@@ -26,8 +26,9 @@ export type Pace = (opened: PlainBucket) => PlainBucket;
 
 export class Burst {
   /**
-   * The calls are spread over `LANES` sequences (lanes), each of which runs one call at a time. For each lane, this
-   * array has a promise that resolves when its last call has ended, even if that call fails.
+   * To limit how many run at once, the calls are spread over `LANES` sequences (lanes), each of which runs one call at
+   * a time. For each lane, this array has a promise that resolves when its last call has ended, even if that call
+   * fails.
    */
   readonly #lanes: Promise<unknown>[] = [];
   readonly #paced = new Map<PlainBucket, PlainBucket>();

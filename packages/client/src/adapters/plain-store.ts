@@ -18,13 +18,17 @@ import { PlainBucket, storedOf } from "./plain-bucket.js";
 
 /**
  * A group of writes of one key that are combined into one request, with a read before it if needed. For each key, one
- * such group runs at a time, and new writes collect in the next.
+ * such group runs at a time, and new writes collect in the next. So the writes take effect in their order, and do not
+ * become each other's siblings.
  */
 interface Round {
   readonly changes: Change[];
   hasBegun: boolean;
   readonly written: ReturnType<PlainBucket["write"]>;
-  /** Resolves when the request for this group of writes has ended, whether or not it has succeeded. */
+  /**
+   * Resolves when the request for this group of writes has ended, whether or not it has succeeded. Later reads and
+   * writes of the key wait for this.
+   */
   readonly ended: Promise<unknown>;
 }
 
@@ -37,6 +41,7 @@ export class PlainStore {
   #burst: Burst | undefined;
   /**
    * For each key that is being written, its latest group of combined writes, whether that is running or still waiting.
+   * A new call on that key waits for this group or joins it, so that calls take effect in their order.
    */
   readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
@@ -70,7 +75,7 @@ export class PlainStore {
 
   /**
    * Runs `work` for all items concurrently. If any fails, it rejects with the error of the first such item, but only
-   * after all have settled.
+   * after all have settled, so that none of the work is still running when the caller gets the error.
    */
   async each<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
     const results = items.map((item) => work(item));

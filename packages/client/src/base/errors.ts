@@ -268,7 +268,8 @@ export class ConflictError<T = unknown> extends SiblingsError<T> implements Unme
 
 /**
  * The resolver threw an error (`cause`), or returned undefined or a promise. Nothing was written, and the siblings
- * remain. If a resolver throws a KvorumError, the call rejects with that error instead.
+ * remain. If a resolver throws a KvorumError, the call rejects with that error instead, and if it throws `Undecided`,
+ * with a ConflictError.
  */
 export class ResolverError<T = unknown> extends SiblingsError<T> {
   override readonly name = "ResolverError";

@@ -18,7 +18,10 @@ const recentTexts = new Array<string>(256).fill("");
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** UTF-8 as in `TextEncoder` and `TextDecoder`, but a byte order mark is kept as a character. */
+/**
+ * UTF-8 as in `TextEncoder` and `TextDecoder`, but a byte order mark is kept as a character, so that a string which
+ * begins with one, such as a key, is decoded unchanged.
+ */
 export const nodeText: TextCodec = {
   encodeInto(text, target, offset) {
     const size = text.length;

@@ -79,7 +79,8 @@ export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked 
 /**
  * Returns how long background work, such as a live query or an editor that saves a document, pauses before it retries.
  * There were `failures` errors in a row, of which `error` was the last. The pause is randomized, and grows with
- * `failures` only if the error is not a temporary one.
+ * `failures` only if the error is not a temporary one. So the work resumes soon after an outage, but asks less often
+ * while it keeps being refused.
  */
 export function retryPauseMs(error?: unknown, failures = 1): number {
   const mostMs = isTemporary(error) ? PAUSE_MAX_MS : REFUSED_PAUSE_MAX_MS;

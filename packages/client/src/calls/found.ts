@@ -61,7 +61,7 @@ export interface Written {
 
 /**
  * Adds `expires` and `trace` to a result, if they are set. Otherwise the fields are left out, so that nearly all
- * results have the same shape.
+ * results have the same shape, which lets V8 access their fields faster.
  */
 export function foundValue<F extends object>(found: F, expires: number | undefined, trace: Trace | undefined): F {
   if (expires === undefined && trace === undefined) return found;

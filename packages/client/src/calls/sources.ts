@@ -75,7 +75,10 @@ export interface EarlierRead {
   readonly context: string;
   /** A text that identifies the cluster, the bucket and the key, as `clusterKeyOf` returns it. */
   readonly key: string;
-  /** Reads the key's current state, from `r` replicas if that is given. */
+  /**
+   * Reads the key's current state, from `r` replicas if that is given. A put uses this in place of the earlier read if
+   * this process does not remember what that read returned.
+   */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
   /**
    * Returns the bytes of the value that the program would get for `read`, such as a document's merged value. It may
@@ -86,9 +89,9 @@ export interface EarlierRead {
 
 /**
  * Encodes the value of a put that is based on an `earlier` read. With a schema, the value is encoded as an edit of what
- * that read returned. This process may not remember the read, for example if a web form is submitted to a different
- * server. The key is then read again, and its current value is used instead. If the token may not read, the value is
- * encoded on its own.
+ * that read returned, so that it keeps the stored fields that the schema hides. This process may not remember the read,
+ * for example if a web form is submitted to a different server. The key is then read again, and its current value is
+ * used instead. If the token may not read, the value is encoded on its own.
  * @throws ConditionFailedError if that new read shows a write since the earlier one, and the value has a counter that
  * the schema hides or converts.
  */

@@ -147,7 +147,7 @@ class Worker<Found extends object> {
   /**
    * How many changes the worker fetches for each handler that it could still start within its `concurrency`. It is
    * about as many as one handler can finish in `BATCH_MS`, but at least 1, and grows by at most 1 with each handled
-   * change.
+   * change. So fast handlers need few requests, and slow ones do not hoard changes that other workers could handle.
    */
   #batch = 1;
   /**

@@ -17,7 +17,8 @@ interface Ws {
 /**
  * Returns a function that opens TCP or TLS sockets to peer ports. The sockets do not keep the process alive, so that an
  * idle client lets it exit. `ClientSession` keeps it alive while calls are pending. If the client has an access token
- * (`hasToken`), the dates, chain and key usage of its own certificate in `tls` are not checked.
+ * (`hasToken`), the dates, chain and key usage of its own certificate in `tls` are not checked, because members then
+ * ignore that certificate.
  */
 export async function peerSockets(tls: TlsOptions | undefined, hasToken: boolean): Promise<OpenPeerSocket> {
   const secure = tls && secureContextOf(tls, hasToken);
@@ -30,8 +31,9 @@ export async function peerSockets(tls: TlsOptions | undefined, hasToken: boolean
 }
 
 /**
- * Returns a function that opens WebSockets, with the package `ws` if that is installed. Unlike Node's own WebSocket,
- * `ws` lets the process exit, supports the option `tls`, and reports why a connection has failed to open.
+ * Returns a function that opens WebSockets, on Node.js with the package `ws` if that is installed. Bun and Deno always
+ * use their built-in WebSocket. Unlike Node's own WebSocket, `ws` lets the process exit, supports the option `tls`, and
+ * reports why a connection has failed to open.
  */
 export async function webSockets(tls: TlsOptions | undefined, hasToken: boolean): Promise<OpenWebSocket> {
   const ws = await loadWs();

@@ -16,7 +16,8 @@ export const readKinds = {
   /**
    * The first character of a context whose read has found no value, or that a delete has returned. A put with such a
    * context creates the document, and does not send the rest of the context. That rest may cover a tombstone, which can
-   * be garbage collected before the program saves.
+   * be garbage collected before the program saves. The owner could then take the put for an edit of a document that was
+   * deleted since, and record a false conflict.
    */
   nothing: "E",
   /**

@@ -11,7 +11,10 @@ export interface PemFile {
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?(?:-----END \1-----|(?=-----BEGIN )|$)/g;
-/** The first byte of a certificate or key in the binary DER format: the tag of an ASN.1 sequence. */
+/**
+ * The first byte of a certificate or key in the binary DER format: the tag of an ASN.1 sequence. A file that begins
+ * with it gets an error that says how to convert it to PEM.
+ */
 const DER_SEQUENCE = 0x30;
 
 /**

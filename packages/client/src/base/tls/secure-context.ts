@@ -7,7 +7,7 @@ import type { TlsOptions } from "./tls-options.js";
 /**
  * Validates the certificates and the key in `options`, and builds Node's TLS context from them. If the client
  * authenticates with an access token (`hasToken`), the dates, chain and key usage of its own certificate are not
- * checked.
+ * checked, because members then ignore that certificate.
  * @throws Error if they are damaged, or cannot work, for example because the client's certificate has expired.
  */
 export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureContext {

@@ -16,8 +16,9 @@ export interface CheckedTls {
   /** The contents of the files as normalized PEM, to pass to Node's TLS functions. */
   readonly pem: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /**
-   * The certificate chain, from this side's own certificate to its root. A client's chain ends earlier if the files
-   * lack an issuer. The chain is empty if this side has no certificate, or is a client that authenticates with a token.
+   * The certificate chain, from this side's own certificate to its root. A member uses it to find the certificate that
+   * expires first. A client's chain ends earlier if the files lack an issuer. The chain is empty if this side has no
+   * certificate, or is a client that authenticates with a token.
    */
   readonly chain: readonly Link[];
 }

@@ -1,5 +1,6 @@
 /**
- * Limits how many bytes are being sent or received at once. Calls that find no room wait in the order of their arrival.
+ * Limits how many bytes are being sent or received at once, so that the requests of a bulk call with large values do
+ * not time out while they wait for each other. Calls that find no room wait in the order of their arrival.
  */
 
 interface Waiting {

@@ -99,7 +99,8 @@ export class CallWindow {
   #running = 0;
   /**
    * How many running requests do not count toward the lowered limit that applies while calls arrive faster than the
-   * cluster responds. These are the requests that each bulk call has in flight beyond `BULK_COUNTED_MAX`.
+   * cluster responds. These are the requests that each bulk call has in flight beyond `BULK_COUNTED_MAX`. If they
+   * counted, one large bulk call could fill that limit alone.
    */
   #uncounted = 0;
   readonly #nextSteps = new Queue();
@@ -166,7 +167,11 @@ export class CallWindow {
     });
   }
 
-  /** Call this when a request of a bulk call has got its slot, and pass the same `bulk` to {@link leave}. */
+  /**
+   * Records that a bulk call has begun, so that its other requests are not rejected early when the queue keeps growing,
+   * and counts its requests in flight. Call this when a request of a bulk call has got its slot, and pass the same
+   * `bulk` to {@link leave}.
+   */
   began(bulk: Bulk): void {
     bulk.hasBegun = true;
     if (++bulk.running > BULK_COUNTED_MAX) this.#uncounted++;

@@ -52,7 +52,8 @@ export const sleep = {
 
 /**
  * Milliseconds on a clock that never goes back, ignores a test's fake timers, and also counts the time for which the
- * machine was suspended.
+ * machine was suspended. Deadlines are based on it, so that the time of a laptop's sleep counts toward a call's
+ * timeout.
  */
 export function realNow(): number {
   const monotonicMs = realTime.now();
@@ -78,8 +79,9 @@ export class Age {
   constructor(readonly startMs = 0) {}
 
   /**
-   * The age in milliseconds, by whichever of the monotonic and the wall clock has advanced more. One is subtracted from
-   * the wall clock's, because that counts whole milliseconds, and may be one ahead through rounding.
+   * The age in milliseconds, by whichever of the monotonic and the wall clock has advanced more, because the first
+   * stands still while the machine sleeps, and the second can be set back. One is subtracted from the wall clock's age,
+   * because that clock counts whole milliseconds, and may be one ahead through rounding.
    */
   get ms(): number {
     return this.startMs + Math.max(performance.now() - this.#monotonicMs, Date.now() - this.#dateMs - 1);
@@ -88,7 +90,8 @@ export class Age {
 
 /**
  * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. If the fake time does, `run` is
- * delayed by another `graceTurns` real timers of `GRACE_TURN_MS` each. The returned function cancels the call of `run`.
+ * delayed by another `graceTurns` real timers of `GRACE_TURN_MS` each, so that work which the jump in time has
+ * overtaken can still finish. The returned function cancels the call of `run`.
  */
 export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => void {
   const { setTimeout: setReal, clearTimeout: clearReal } = realTime;

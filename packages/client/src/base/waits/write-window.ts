@@ -7,7 +7,8 @@ import { ByteWindow } from "./byte-window.js";
 
 /**
  * The initial limit on the bytes of writes that a bulk call such as `putMany` has in flight, as a fraction of the
- * largest limit (`bytesMax`). The limit never shrinks below the fraction `LEAST_SHARE`.
+ * largest limit (`bytesMax`). It starts low so that many bulk calls at once do not fill the members' queues. The limit
+ * never shrinks below the fraction `LEAST_SHARE`.
  */
 const FIRST_SHARE = 1 / 4;
 const LEAST_SHARE = 1 / 8;
