@@ -198,7 +198,8 @@ class Importer {
     } catch (error) {
       this.ended(entry, error);
       // Rethrow, so that `store` can end the import if the cluster is gone, and so that `#window` sees a failure. The
-      // window sends fewer bytes at a time after a slow success, but must not after a failure.
+      // window sends fewer bytes at a time after a slow success, but must not after a failure: during an outage, each
+      // set of concurrent writes takes one timeout, so with smaller sets the import would take much longer to fail.
       throw error;
     } finally {
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));

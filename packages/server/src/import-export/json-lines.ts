@@ -87,7 +87,8 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 /**
  * The text to store for an imported JSON value: `written` is its text in the input, and `value` the parsed result. The
  * text is compacted if it spans lines, or if compacting gives exactly what `JSON.stringify` prints. Otherwise, as with
- * 10.0 or a very long number, it is stored as written. Either way, numbers keep their digits.
+ * 10.0 or a very long number, it is stored as written, so that a value which an export has copied into its line gets
+ * the same bytes again. Either way, numbers keep their digits.
  */
 function storedJson(written: string, value: unknown): string {
   const printed = JSON.stringify(value);

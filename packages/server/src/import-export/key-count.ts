@@ -1,6 +1,7 @@
 /**
- * Counts distinct keys in little memory. It keeps a 64-bit hash of each key, in one of 256 parts chosen by the hash. A
- * part's full blocks are spilled to a temporary file, and at the end the parts are sorted and counted one at a time.
+ * Counts distinct keys in little memory, so that an import can report how many of its entries repeated a key. It keeps
+ * a 64-bit hash of each key, in one of 256 parts chosen by the hash. A part's full blocks are spilled to a temporary
+ * file, and at the end the parts are sorted and counted one at a time.
  */
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";

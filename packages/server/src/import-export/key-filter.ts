@@ -1,6 +1,8 @@
 /**
  * A Bloom filter (Bloom 1970): remembers any number of keys in a fixed amount of memory. It never forgets a key, but
- * may take a new key for a known one. After ten million keys, that happens to about one new key in 250.
+ * may take a new key for a known one. After ten million keys, that happens to about one new key in 250. An import uses
+ * it to find the keys that are new, which it can write without reading them first, so such a mistake costs only a
+ * needless read.
  */
 const BITS = 2 ** 27;
 const PROBES = 4;

@@ -220,7 +220,8 @@ export class MemberStore implements BulkStore {
 
   /**
    * Converts a key to the form that the client library takes. In an ordered bucket, a missing sort key becomes the
-   * empty one, so that the key has the same hash as in the bucket's listing.
+   * empty one, so that the key has the same hash as in the bucket's listing. Otherwise the import would take an
+   * existing key for a new one, and not replace its value.
    */
   #keyOf({ key, sort }: ItemKey): Key {
     return sort === undefined && !this.bucket.isOrdered ? key : { key, sort: sort ?? "" };

@@ -17,14 +17,15 @@ export interface BulkBucket {
   /**
    * Set by a restore into a running cluster: whether a write replaces a key's existing value, or keeps it and stores
    * nothing. With either, a single value for an eventually consistent bucket is written only after a read of its key,
-   * even if that is deleted. So the write's causal context covers the key's tombstone, and the write merges with those
-   * of clients that read the key earlier.
+   * even if the key is deleted, so that the write's causal context covers the key's tombstone. A write by a client that
+   * read the key earlier then merges with the restored value: an increment, for example, is added to the restored
+   * number (I971).
    */
   readonly existing?: "replace" | "keep" | undefined;
   /**
    * Set by a restore into a bucket that validates its values by a schema or merge rules, to ask the node to skip that
-   * validation, which needs the `configure` permission. A backup may hold values that the bucket would refuse from a
-   * client.
+   * validation, because a backup may hold values that the bucket would refuse from a client. Skipping it needs the
+   * `configure` permission.
    */
   readonly skipsChecks?: true | undefined;
 }

@@ -53,8 +53,8 @@ export class Bucket implements Collection {
   }
 
   /**
-   * Gives the bucket the `wanted` settings. It only reads the settings if they are the same already, so that a restore
-   * of keys alone does not need the `configure` permission.
+   * Gives the bucket the `wanted` settings. If it has them already, no change is sent, so that a restore of keys alone
+   * does not need the `configure` permission.
    */
   async prepare(wanted: Settings): Promise<Described> {
     const { settings: now } = await this.describe();

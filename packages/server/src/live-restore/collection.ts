@@ -32,8 +32,9 @@ export interface Stored extends ItemKey {
 export interface WriteOptions {
   /**
    * What a restore does with a value that the live bucket or table (the target) already has: replace it or keep it.
-   * `unexpected` says that the target is empty and has another name than in the backup (`--as`). Keys are then written
-   * as by an import, which replaces values, but may skip the read of a key that it knows to be new.
+   * `unexpected` says that a new restore without `--replace` has found the target empty, and that the target has
+   * another name than in the backup (`--as`). Keys are then written as by an import, which replaces values, but may
+   * skip the read of a key that it knows to be new.
    */
   readonly existing: "replace" | "keep" | "unexpected";
   readonly onWritten: (count: number) => void;

@@ -39,8 +39,8 @@ export class Fingerprints {
   }
 
   /**
-   * Compares a key's versions in the live bucket or table with those in the backup, and records the result. Undefined
-   * if the backup lacks the key.
+   * Compares a key's versions in the live bucket or table with those in the backup, and records the result, by which
+   * the restore later decides whether to write the key. Undefined if the backup lacks the key.
    */
   compare(key: ItemKey, versions: readonly ExportedVersion[]): Standing | undefined {
     const slots = this.#slots;

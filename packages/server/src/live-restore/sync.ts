@@ -155,7 +155,10 @@ export class Sync {
     return undefined;
   }
 
-  /** Reads the whole backup into `#fingerprints`. Returns how many of its values have expired. */
+  /**
+   * Reads the whole backup into `#fingerprints`, as hashes of its keys and values, with which the live keys are then
+   * compared. Returns how many of its values have expired.
+   */
   async #readSource(): Promise<number> {
     let expired = 0;
     await this.#step("reading the backup", 0, async (advance) => {
@@ -173,7 +176,7 @@ export class Sync {
 
   /**
    * Compares each key of the live bucket or table with the backup, adds the result to `counts`, and yields the keys
-   * that the backup lacks.
+   * that the backup lacks, which a restore with `--replace` deletes.
    */
   async *#surplus(of: Described, counts: Counts, advance: (by: number) => void): AsyncGenerator<readonly Stored[]> {
     this.#fingerprints.reset();

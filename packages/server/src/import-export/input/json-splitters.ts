@@ -22,8 +22,8 @@ export interface JsonSplitter {
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const objectWith = (part: string): string => String.raw`\{(?:[^{}"]|${part})*\}`;
 /**
- * The pattern of a JSON object with up to three levels of nesting, which is enough for the field `ConsumedCapacity` in
- * the response of a DynamoDB scan.
+ * The pattern of a JSON object with up to three levels of nesting, used to skip the fields before `Items` when the
+ * response of a DynamoDB scan is recognized. Three levels are enough for its field `ConsumedCapacity`.
  */
 const OBJECT = objectWith(`${STRING}|${objectWith(`${STRING}|${objectWith(STRING)}`)}`);
 /**
@@ -50,7 +50,8 @@ export function splitterFor(head: string, isLast: boolean, onNote: (note: string
   if (/^\[\s*(?:[{\]]|$)/.test(text)) return new JsonDocuments(1, onNote);
   const [first = "", ...others] = text.split(/\n\s*/, 10).map((line) => line.trimEnd());
   const hasLines = others.some((line) => /^\{\s*".*\}$/.test(line));
-  // An input whose first line is not an object still counts as JSON lines if one of the next lines is an object.
+  // An input whose first line is not an object still counts as JSON lines if one of the next lines is an object. The
+  // first line is then reported as one invalid record, and the others can be imported.
   if (!first.startsWith("{"))
     return hasLines
       ? new JsonLines()

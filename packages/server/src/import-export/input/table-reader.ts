@@ -259,7 +259,10 @@ function placeIn(names: Row, wanted: string): number {
     : names.findIndex((name) => name.toLowerCase() === wanted.toLowerCase());
 }
 
-/** Removes the spaces at the beginning of each cell, and leaves what is quoted as it is. */
+/**
+ * Removes the spaces at the beginning of each cell, for a file that has a space after each delimiter, as in `a, b`.
+ * What is quoted stays as it is.
+ */
 function withoutSpaces(text: string, delimiter: string): string {
   return text.replace(new RegExp(`([${delimiter}\\r\\n]|^(?=[ "])) *("[^"]*(?:""[^"]*)*"?)?`, "g"), "$1$2");
 }

@@ -41,7 +41,8 @@ export class TableStore {
 
   /**
    * Whether `name` is that of a DynamoDB table, of a bucket, or of both. Any name without a table that the token may
-   * see counts as a bucket. Finding "both" needs the permission to list buckets. Without it, the result is "table".
+   * see counts as a bucket, and so does a possible bucket's name if too few members respond to look for the table.
+   * Finding "both" needs the permission to list buckets. Without it, the result is "table".
    */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {

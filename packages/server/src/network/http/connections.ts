@@ -90,7 +90,7 @@ export class Connections {
 
   /**
    * True while the node has announced that it will stop soon. It still serves requests, but closes each connection
-   * after its response.
+   * after its response, so that clients move to other nodes.
    */
   get isLeaving(): boolean {
     return this.#reasonsToLeave > 0;
@@ -120,7 +120,8 @@ export class Connections {
 
   /**
    * How many connections of this kind fit into the limits on connections and on their memory, if there are no others.
-   * Streams and WebSockets, which are long-lived, may use only a share of those limits.
+   * Streams and WebSockets, which are long-lived, may use only a share of those limits. The APIs derive their own
+   * limits from this number, such as how many requests one user of a grant may have open.
    */
   roomFor(kind: "request" | "stream" | "websocket"): number {
     const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
@@ -255,7 +256,8 @@ export class Connection {
   isUpgraded = false;
   /**
    * Whether this WebSocket stays open when the HTTP server closes its connections at a shutdown. It is set for clients
-   * that speak the peer protocol, whose connections are closed only after the node has stopped.
+   * that speak the peer protocol, whose connections are closed only after the node has stopped, so that each client is
+   * first told which of its requests was the last that the node has read (I1043).
    */
   outlivesServer = false;
   readonly hangup = new Hangup();
@@ -299,7 +301,10 @@ export class Connection {
     this.account.wait(isMore ? "peer" : "node", this.clock.monotonicMs());
   }
 
-  /** Sends the body and ends the response. A large body is written in pieces. */
+  /**
+   * Sends the body and ends the response. A large body is written in pieces, because only the end of each write shows
+   * that the client is still reading.
+   */
   write(response: ServerResponse, body: Uint8Array | undefined): void {
     if (body === undefined || body.length <= WHOLE_BYTES_MAX) return void response.end(body);
     let at = 0;

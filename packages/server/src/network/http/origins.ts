@@ -38,8 +38,8 @@ export interface CorsRules {
 }
 
 /**
- * The domains under which containers find their host and each other. Nobody can register them in the public DNS, so a
- * hostile site cannot use them.
+ * The domains under which containers find their host and each other. Names in them are always accepted as a request's
+ * `Host`, because nobody can register them in the public DNS, so a hostile site cannot point one at this node.
  */
 const LOCAL_DOMAINS = [
   ...["docker", "testcontainers", "containers", "rancher-desktop", "lima", "orb", "minikube", "k3d"].map(
@@ -203,7 +203,7 @@ function unknownHost(host: string): string {
   return `this node is not known as ${shown(name)}; if that is its name, start it with --http-hosts ${quoted(shown(name))}`;
 }
 
-/** Makes text from a header short and printable. */
+/** Makes text from a header short and printable, so that an error message can quote it. */
 function shown(text: string): string {
   const plain = text.replaceAll(/[^\x21-\x7e]/g, "?");
   return plain.length > 100 ? `${plain.slice(0, 100)}…` : plain;

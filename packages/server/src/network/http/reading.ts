@@ -22,7 +22,10 @@ export interface ReadPlan {
   readonly eachBytesMax: number;
   /** The response is full at this size, and no further read begins. */
   readonly answerBytesMax: number;
-  /** The request's deadline, on the monotonic clock. It waits for memory for at most half of the time until then. */
+  /**
+   * The request's deadline, on the monotonic clock. The request waits for memory for at most half of the time until
+   * then, which leaves the other half for its reads.
+   */
   readonly deadlineAtMs: number;
 }
 

@@ -7,8 +7,8 @@ import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./
 import type { AttributeValue, Item, KeyType, SetType } from "./value.js";
 
 /**
- * Maps a UTF-16 unit to a number that sorts in UTF-8 order, in which the characters that JavaScript writes as two
- * surrogates come after all others.
+ * Maps a UTF-16 unit to a number that sorts in UTF-8 order, by which DynamoDB compares strings. In that order, the
+ * characters that JavaScript writes as two surrogates come after all others.
  */
 const rank = (unit: number): number => (unit >= 0xd800 && unit <= 0xdfff ? unit + 0x10000 : unit);
 
@@ -28,7 +28,10 @@ const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
   B: (a, b) => Buffer.compare(bytesOf(a.slice(0, b.length + 4)), bytesOf(b.slice(0, a.length + 4))),
 };
 
-/** Sorts the members of a set. Numbers and binaries are decoded once, and not for each comparison. */
+/**
+ * Sorts the members of a set, so that equal sets have the same members in the same order. Numbers and binaries are
+ * decoded once, and not for each comparison.
+ */
 export function sortMembers(type: SetType, members: string[]): string[] {
   if (type === "SS") return members.sort(compareStrings);
   if (type === "NS") {

@@ -17,9 +17,10 @@ export interface KeySchema {
 }
 
 /**
- * Encodes a key value as a text whose UTF-8 sorts as the values of that type do. For strings and binaries, the text of
- * a prefix is a prefix of the text. The text has at most twice as many bytes as a string or binary value, and at most
- * 43 bytes for a number.
+ * Encodes a key value as a text whose UTF-8 sorts as the values of that type do, so that items and index entries, which
+ * are stored under such texts, lie in DynamoDB's order. For strings and binaries, the text of a prefix is a prefix of
+ * the text, so the matches of `begins_with` form one range. The text has at most twice as many bytes as a string or
+ * binary value, and at most 43 bytes for a number.
  */
 export function keyText(value: KeyValue): string {
   if (value.N !== undefined) return sortableNumber(value.N);

@@ -54,7 +54,7 @@ function includes(text: string, part: string): boolean {
   if (part.length <= NATIVE_LENGTH_MAX || part.length > text.length) return text.includes(part);
   /**
    * The failure function: for each length of a partial match, the length of the longest shorter match that ends at the
-   * same place.
+   * same place. After a mismatch, the search continues with that shorter match, and so never goes back in the text.
    */
   const shorter = new Int32Array(part.length + 1);
   const extended = (matched: number, unit: number): number => {
