@@ -9,14 +9,14 @@ import { requestQueue } from "./request-queue.js";
 
 /**
  * The time budget of each turn of the event loop for the steps that were passed to `paced`. Once they have used it up,
- * further steps wait for a later turn.
+ * further steps wait for a later turn, so that health checks, gossip and other requests are served in between.
  */
 const SLICE_MS = 10;
 
 const waiting: (() => void)[] = [];
 /**
- * The time that the steps passed to `paced` have taken in this turn of the event loop. Undefined until the turn's first
- * step.
+ * The time that the steps passed to `paced` have taken in this turn of the event loop. Once it reaches
+ * {@link SLICE_MS}, no further step begins in this turn. Undefined until the turn's first step.
  */
 let spentMs: number | undefined;
 
@@ -35,7 +35,8 @@ function runWaiting(): void {
 
 function nextTurn(): void {
   // If the steps of the last turn took far longer than their budget, the next turn runs none, so that the event loop
-  // reads its sockets twice before the next step.
+  // reads its sockets twice before the next step. A new connection needs two turns: it is accepted in one, and its
+  // request is read in the next.
   if ((spentMs ?? 0) > 4 * SLICE_MS) {
     spentMs = SLICE_MS;
     return void setImmediate(nextTurn);

@@ -19,8 +19,9 @@ import { FloodWatch, limits, type Failure } from "@kvorum/core";
 export const LISTEN_BACKLOG = limits.httpConnectionsMax;
 
 /**
- * The number of connections whose requests may begin in one turn of the event loop. Requests of one turn share their
- * messages to other members, but a larger number would save no further messages.
+ * The number of connections whose requests may begin in one turn of the event loop. It is small, to keep the turns
+ * short, so that new connections are accepted quickly. Requests of one turn share their messages to other members, and
+ * this many are enough for that: more would save no further messages.
  */
 export const BEGUN_IN_A_TURN = 16;
 /**
@@ -28,7 +29,11 @@ export const BEGUN_IN_A_TURN = 16;
  * a quota of their own, so that clients which retry at once cannot displace all useful work.
  */
 const REFUSED_IN_A_TURN = 48;
-/** Queued requests are held back while new connections keep being accepted, but for at most this long at a time. */
+/**
+ * Queued requests are held back while new connections keep being accepted, because Node.js accepts only one on each
+ * port in a turn of the event loop, and requests make the turns long. They are held for at most this long at a time, so
+ * that a steady stream of connections cannot starve them.
+ */
 const ACCEPTING_MS = 250;
 /**
  * If the process has been accepting connections for longer than this, a connection on which another member sends
@@ -70,7 +75,8 @@ export interface Waiter {
 class RequestQueue {
   /**
    * A counter that rises at the end of each turn of the event loop in which the queue was used. By it, a connection can
-   * tell whether it was already let through in the current turn.
+   * tell whether it was already let through in the current turn, so that its further requests of that turn begin
+   * without using more of the turn's quota.
    */
   turn = 0;
   /**
@@ -112,8 +118,9 @@ class RequestQueue {
 
   /**
    * The listener for a server's `connection` event. It keeps queued requests from beginning until a turn of the event
-   * loop passes without a new connection, or `ACCEPTING_MS` are over. Only such a turn shows that no further connection
-   * is waiting to be accepted.
+   * loop passes without a new connection, or `ACCEPTING_MS` are over, so that the turns stay short and the waiting
+   * connections are accepted quickly. Only a turn without a new connection shows that no further connection is waiting
+   * to be accepted.
    */
   readonly accepted = (): void => {
     this.taken++;

@@ -71,7 +71,8 @@ export class WebClients {
 
   /**
    * Closes the clients' WebSockets. Call this after the node has stopped, so that each client is first told which of
-   * its requests was the last that the node has read, like the clients on the peer port (I1043).
+   * its requests was the last that the node has read, like the clients on the peer port (I1043). The client then knows
+   * that its later requests had no effect.
    */
   close(done: () => void): void {
     if (this.#network === undefined) done();

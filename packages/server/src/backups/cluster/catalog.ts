@@ -86,7 +86,10 @@ const backup = z.strictObject({
    */
   order: z.int().positive().optional(),
   cluster: z.string(),
-  /** The name of the member that the backup command reached at its `--url`. */
+  /**
+   * The name of the member that the backup command reached at its `--url`. `kvorum restore DIR` and
+   * `kvorum check --data DIR` work on that member by default.
+   */
   via: z.string().optional(),
   /** The public keys for which the files are encrypted; none if they are not. */
   recipients: z.array(z.string()),

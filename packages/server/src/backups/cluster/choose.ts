@@ -28,7 +28,8 @@ export interface Found {
   readonly skipped: readonly Trouble[];
   /**
    * If the destination also has backups of other clusters: the newest backup of each that is rated `whole` or
-   * `partial`. Empty if the caller has named a backup or a cluster.
+   * `partial`, so that the user can be told that `found` may be of the wrong cluster. Empty if the caller has named a
+   * backup or a cluster.
    */
   readonly others: readonly Judged[];
 }

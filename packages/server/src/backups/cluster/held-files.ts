@@ -64,7 +64,10 @@ export class HeldFiles {
     return [...this.#files.values()].flatMap(({ pieces }) => pieces);
   }
 
-  /** Returns a copy in which each file ends before its first piece that `isUsable` rejects. */
+  /**
+   * Returns a copy in which each file ends before its first piece that `isUsable` rejects. The later pieces are dropped
+   * too, because a member can leave out only a file's start.
+   */
   while(isUsable: (piece: Piece) => boolean): HeldFiles {
     const files = [...this.#files.values()].map((file) => {
       const end = file.pieces.findIndex((piece) => !isUsable(piece));

@@ -1,4 +1,7 @@
-/** Counts and hashes the bytes of a stream on their way to or from the backup destination. */
+/**
+ * Counts and hashes the bytes of a stream on their way to or from the backup destination. A backup records the results
+ * in its catalog, and later reads are compared with them to find damage.
+ */
 import { createHash } from "node:crypto";
 
 export interface Measure {

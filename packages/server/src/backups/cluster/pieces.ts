@@ -12,9 +12,10 @@
  */
 export const PIECES_MAX = 100;
 /**
- * Limits how fragmented a backup stores a member's closed files, which never change again. Beyond one piece (stored
- * byte range) each, they may together have this many extra pieces, and one more for each {@link SPARE_BYTES} of their
- * total size. Above that, the files with the most pieces are uploaded again, each as a single piece.
+ * Limits how fragmented a backup stores a member's closed files, which never change again, because each piece (stored
+ * byte range) costs a request in a restore. Beyond one piece each, the files may together have this many extra pieces,
+ * and one more for each {@link SPARE_BYTES} of their total size. Above that, the files with the most pieces are
+ * uploaded again, each as a single piece.
  */
 export const SPARE_PIECES = 50;
 /**

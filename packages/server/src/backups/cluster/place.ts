@@ -122,8 +122,9 @@ export interface ReadOptions {
 
 export class Place implements Catalogs {
   /**
-   * The SHA-256 of the destination's files by path. Each was computed by reading the file, or taken from a catalog
-   * because the file's ETag or modification time is still the one that the catalog has recorded.
+   * The SHA-256 of the destination's files by path, which `faultOf` compares with the catalogs' to find damage. They
+   * are cached, so that a file which many backups share is not read for each. Each was computed by reading the file, or
+   * taken from a catalog because the file's ETag or modification time is still the one that the catalog has recorded.
    */
   readonly #checksums = new Map<string, Promise<string>>();
   /**

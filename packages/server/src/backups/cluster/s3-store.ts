@@ -145,7 +145,8 @@ export class S3Store implements BackupStore {
 
   /**
    * Sends a request, and retries it after each of `pausesMs` while its error may be temporary, such as a broken
-   * connection, throttling or a server error, or while a new client may succeed (see `#renewed`).
+   * connection, throttling or a server error, or while a new S3 client may succeed, with renewed credentials or in the
+   * region that the server has named.
    * @throws S3Error
    */
   async #send<T>(verb: string, name: string, request: (client: S3Client) => Promise<T>): Promise<T> {

@@ -44,7 +44,10 @@ export interface BackupSource {
 export interface BackupOptions {
   readonly store: BackupStore;
   readonly cluster: string;
-  /** The name of the member that the backup command reached at its `--url`. */
+  /**
+   * The name of the member that the backup command reached at its `--url`. `kvorum restore DIR` and
+   * `kvorum check --data DIR` work on that member by default.
+   */
   readonly via?: string;
   readonly members: readonly BackupSource[];
   /**

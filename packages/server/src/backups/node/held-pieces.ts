@@ -23,10 +23,10 @@ export class HeldPieces {
   readonly #equal = new Set<string>();
 
   /**
-   * How many bytes at the start of `file` the backup destination already has: the total size of its `pieces` of that
-   * file, up to the first whose checksum does not match. `truncations` is how often the log has truncated a file so
-   * far. Matches are cached under that number, because the written bytes of a segment can change only after a
-   * truncation.
+   * How many bytes at the start of `file` the backup destination already has, so that the backup can leave them out:
+   * the total size of its `pieces` of that file, up to the first whose checksum does not match. `truncations` is how
+   * often the log has truncated a file so far. Matches are cached under that number, because the written bytes of a
+   * segment can change only after a truncation.
    */
   async bytesOf(file: BackupFile, pieces: readonly HeldPiece[], truncations: number): Promise<number> {
     let offset = 0;

@@ -47,8 +47,8 @@ export interface Snapshots {
   /**
    * Takes a snapshot and streams it, without the bytes that the destination already has (`held`). `resuming` gives the
    * snapshot a name, or continues the download of that name at an offset. With `cut`, it streams the snapshot that this
-   * node took earlier for that cut. The result is `busy` while another snapshot is being sent, and `gone` if the
-   * snapshot to resume, or that of the cut, was deleted.
+   * node took earlier for that cut. The result is `busy` while another snapshot is being taken or sent, and `gone` if
+   * the snapshot to resume, or that of the cut, was deleted.
    */
   take(
     held?: Held,

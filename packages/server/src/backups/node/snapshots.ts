@@ -33,7 +33,7 @@ const SNAPSHOT_FOLDER = "backup.tmp";
 /**
  * How long a snapshot is kept after its download ended without the client's confirmation, so that the client can resume
  * it under the name that it gave. It is short, because the client may have been killed. A client that had not read for
- * this long gets {@link KEPT_FOR_SLOW_MS} instead.
+ * this long is probably just busy with a slow upload, and gets {@link KEPT_FOR_SLOW_MS} instead.
  */
 const KEPT_MS = 60_000;
 /**

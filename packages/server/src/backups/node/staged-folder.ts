@@ -59,7 +59,10 @@ class StagedFolder {
     return join(this.target, STAGE, "data");
   }
 
-  /** A path on the same disk for downloaded files. It is deleted when the restore ends. */
+  /**
+   * A path for downloaded files. It is on the target's disk, so that they can be moved into the data directory without
+   * a copy. It is deleted when the restore ends.
+   */
   get scratch(): string {
     return join(this.target, STAGE, "received");
   }

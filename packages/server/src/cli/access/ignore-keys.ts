@@ -27,8 +27,9 @@ export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, re
 }
 
 /**
- * The directories that may be the root of a Docker build context that includes `dir`: `dir` and its parents, up to the
- * root of its Git checkout. Outside of a checkout, only the parents within `cwd` count.
+ * The directories that may be the root of a Docker build context that includes `dir`, and so may need a `.dockerignore`
+ * for the keys there: `dir` and its parents, up to the root of its Git checkout. Outside of a checkout, only the
+ * parents within `cwd` count.
  */
 function foldersOfProject(dir: string, cwd: string): readonly string[] {
   const folders = [];

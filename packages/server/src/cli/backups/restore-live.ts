@@ -186,8 +186,8 @@ class LiveRestore {
 
   /**
    * Prints what the restore would change, with warnings. Returns the names of the links that replicate the live bucket
-   * between this cluster and others: none for a table, or if the token may not see them. Throws if a link makes a key
-   * read-only here that the restore would change.
+   * between this cluster and others: none for a table, or if the token may not see them. The caller reports them, and
+   * refuses to recreate a linked bucket. Throws if a link makes a key read-only here that the restore would change.
    */
   async #show(sync: Sync, plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
     const { cli, options, target } = this;

@@ -43,8 +43,8 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
 
 /**
  * Chooses the backup to restore among those at the backup destination (`--from`), and reads the decryption keys. It
- * tells the user which newer backups it skips as unusable, and which other clusters have usable backups there, unless
- * the options name a backup or a cluster.
+ * tells the user which newer backups it skips as unusable. Unless the options name a backup or a cluster, it also tells
+ * which other clusters have usable backups there.
  */
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;

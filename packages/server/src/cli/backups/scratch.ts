@@ -33,7 +33,7 @@ export interface ScratchOptions {
   readonly bytes?: number;
   /**
    * Called if a signal such as Ctrl-C stops the command, after the temporary directory is deleted and just before the
-   * process ends.
+   * process ends. With it, the caller can still tell the user what was left unfinished.
    */
   readonly onStop?: () => void;
 }

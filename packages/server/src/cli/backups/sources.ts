@@ -87,7 +87,7 @@ async function viewOf(
 
 /**
  * Starts the download of a member's snapshot, and waits for up to {@link BUSY_MS_MAX} if the member is busy with
- * another. The connection is closed when the stream ends.
+ * another. When the stream ends, the member is told to delete the snapshot, so that it can send the next one.
  */
 async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {

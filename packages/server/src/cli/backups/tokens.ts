@@ -1,4 +1,7 @@
-/** Lists the tokens in restored data directories, and keeps those valid that the operator has named (I1175). */
+/**
+ * Lists the tokens in restored data directories, and has the restored cluster revoke them, because they may have been
+ * revoked since the backup. Those that the operator has named, and those of links, stay valid (I1175).
+ */
 import { join } from "node:path";
 import { restoredTokens, type RestoredToken } from "@kvorum/core";
 import { createPrimitives, factsOf, LOG_FOLDER } from "../../storage/offline/log-folder.js";
@@ -18,9 +21,10 @@ export interface TokenFate extends RestoredToken {
 
 /**
  * Decides which of the backup's tokens the restored cluster revokes, and lists them all on stderr, also with `--json`.
- * The backup cannot know which tokens were revoked after it was taken, so only the tokens of links and those in `keep`
- * stay valid. `keep` has the names or ids from `--keep-tokens`, or `all`. A member that is restored into its running
- * cluster starts empty, and so brings no tokens back.
+ * The backup cannot know which tokens were revoked after it was taken, so all are revoked but those in `keep`, which
+ * has the names or ids from `--keep-tokens`, or `all`. A link's token stays valid too: it is revoked by removing the
+ * link, which is left to the operator. A member that is restored into its running cluster starts empty, and so brings
+ * no tokens back.
  */
 export async function settleTokens(
   cli: Cli,

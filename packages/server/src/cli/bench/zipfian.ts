@@ -42,8 +42,9 @@ function mix(value: number): number {
 }
 
 /**
- * Draws numbers from 0 to `keys` - 1. Popular ones are spread over the whole range. The same seed gives the same
- * numbers.
+ * Draws the numbers of the keys that a benchmark requests, from 0 to `keys` - 1. A few are drawn far more often than
+ * the rest (a Zipfian distribution), to imitate hot keys, and those are spread over the whole range. The same seed
+ * gives the same numbers.
  */
 export class ScrambledZipfian {
   constructor(

@@ -51,7 +51,10 @@ export async function* encrypted(
     yield seal(key, chunkNonce(counter++, isLast), chunk);
 }
 
-/** The size in bytes that {@link encrypted} produces from `bytes` bytes of plain text for that number of recipients. */
+/**
+ * The size in bytes that {@link encrypted} produces from `bytes` bytes of plain text for that number of recipients.
+ * With it, a stored file's size can be checked even if its catalog records only the size before encryption.
+ */
 export function encryptedBytes(bytes: number, recipients: number): number {
   const header = `${INTRO}\n`.length + recipients * "-> X25519 \n\n".length + "--- \n".length;
   const keys = (2 * recipients + 1) * base64(Buffer.alloc(32)).length;
@@ -142,7 +145,7 @@ async function readHeader(
 
 /**
  * Divides a stream into chunks of exactly `size` bytes, except for the last chunk. There is always a last one, which
- * may be empty.
+ * may be empty, because the age format marks the last chunk in its nonce, so that a truncated file is noticed.
  */
 async function* chunked(
   contents: AsyncIterable<Uint8Array>,
