@@ -14,6 +14,7 @@ export function formatDuration(ms: number): string {
 }
 
 /**
- * The pattern of a time to live that is not a plain number of seconds: `none`, or a duration with units, such as `10m`.
+ * The pattern by which the HTTP API accepts a time to live that is not a plain number of seconds: `none`, or a duration
+ * with units, such as `10m`.
  */
 export const LIFETIME = /^(none|None|NONE|\d[\d. ]*[A-Za-z][\d. A-Za-z]*)$/;

@@ -49,7 +49,8 @@ function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undef
 
 function missing({ auth, joinToken, tls, tlsOptional }: Exposure): readonly string[] {
   return [
-    // A join token implies authentication, because only a cluster that requires tokens issues one.
+    // A join token is taken as a sign that the node joins a cluster that requires tokens. It does not turn
+    // authentication on by itself: a node that bootstraps a cluster needs `--auth` for that.
     ...(auth || joinToken !== undefined ? [] : [REQUIRE_AUTH]),
     ...(tls === undefined ? ["encrypt with --tls"] : tlsOptional ? ["leave out --tls-optional"] : []),
   ];

@@ -279,7 +279,10 @@ async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Prom
   await restoreLive(cli, { ...options, from, at, key, noun, name: bucket ?? (table as string) });
 }
 
-/** The first of these options that the user has given, as its flag, such as `--dry-run`. */
+/**
+ * The first of these options that the user has given, as its flag, such as `--dry-run`. It is for the error that
+ * refuses an option of another kind of restore.
+ */
 function flagAmong(options: RestoreOptions, names: readonly (keyof RestoreOptions)[]): string | undefined {
   const given = names.find((name) => options[name] !== undefined);
   return given && `--${given.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;

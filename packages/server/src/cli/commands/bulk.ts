@@ -1,6 +1,6 @@
 /**
- * The commands `import` and `export`. They name each key that they reject or skip, and do not just count it. Only
- * values that have expired are merely counted by an import.
+ * The commands `import` and `export`. They name each key that they reject or skip, and do not just count it. An import
+ * merely counts only expired values, and records that repeat an earlier record's key.
  */
 import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";

@@ -116,9 +116,9 @@ export function addDevCommand(program: Command, cli: Cli): void {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
-    // `--memory` is the budget of each node. Warn if all budgets together leave too little of the machine's memory for
-    // the rest of the processes, which no single node can know, and fail if one budget alone exceeds that memory. A
-    // malformed size is left for the nodes to refuse.
+    // `--memory` is each node's budget for caches and buffers. Warn if all budgets together leave too little of the
+    // machine's memory for Node.js and the indexes of keys, which no single node can know, and fail if one budget alone
+    // exceeds that memory. A malformed size is left for the nodes to refuse.
     const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
     const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
     if (shortage !== undefined) cli.say(shortage);

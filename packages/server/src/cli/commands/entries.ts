@@ -120,8 +120,8 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
 
 /**
  * The pages of a bucket that is not ordered. Unless merged documents are wanted, it lists the keys, and then reads each
- * one as an envelope: the JSON form with all its siblings and its causal context. Keys that were deleted in the
- * meantime are left out.
+ * one as an envelope: the JSON form with all its siblings and its causal context, which a listing with values lacks.
+ * Keys that were deleted in the meantime are left out.
  */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {

@@ -165,8 +165,8 @@ async function getEnvelope(
     const isDocument = read.document === true && envelope.unmerged === undefined;
     return isOpen && !isDocument ? exitCodes.siblings : exitCodes.done;
   }
-  // The key has no value. `--json` then prints one document that is both the node's response, with its empty list of
-  // siblings and the causal context, and a problem document of the type `not-found`.
+  // The key has no value. `--json` then prints one document that is both the node's response and a problem document of
+  // the type `not-found`. So a script gets the causal context for a later write, and the form that all errors have.
   const detail = `${shownNames({ bucket, ...key })} has no value`;
   await cli.printJson({ ...envelope, type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
   cli.say(`kvorum get: ${detail}`);

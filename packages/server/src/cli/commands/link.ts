@@ -25,7 +25,10 @@ interface LinkOptions extends ClientOptions, LinkTokenOptions {
 
 type Action = keyof typeof optionsOf;
 
-/** The options that each action takes, in addition to those of all client commands. */
+/**
+ * The options that each action of `kvorum link` takes, in addition to those of all client commands. An action refuses
+ * the options of the others.
+ */
 const optionsOf = {
   invite: ["bucket", "prefix", "readOnly", "keepDeletes"],
   add: ["to", "linkToken", "linkTokenFile", "ca", "insecure", "merge"],

@@ -114,7 +114,10 @@ async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
   return checkedConfig(raw);
 }
 
-/** Reads the member's name from a data directory. Undefined if the directory is new, or its identity cannot be read. */
+/**
+ * Reads the member's name from a data directory, so that a restart needs no `--name`. Undefined if the directory is
+ * new, or its identity cannot be read. Missing file permissions are thrown instead.
+ */
 async function nameIn(data: string): Promise<string | undefined> {
   const { createPrimitives, logFolderOf, ownerOf } = await import("../../storage/offline/log-folder.js");
   try {

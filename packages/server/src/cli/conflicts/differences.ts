@@ -29,7 +29,8 @@ const LINES_MAX = 40;
 /**
  * When versions are compared, a line of up to this many characters is shown whole. In a longer one, long equal
  * stretches between or beside the differences are cut to `CONTEXT_CHARS` at each end. A differing stretch, or a line
- * without any difference, is shortened only if it is very long.
+ * without any difference, is shortened only if it is very long. What follows after about `LINE_CHARS_MAX` shown
+ * characters is left out.
  */
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;

@@ -18,7 +18,8 @@ export interface Version extends SiblingView {
   readonly bytes: number;
   /**
    * The names of the writers who set this version's conflicting values. If the versions have no conflict at single
-   * paths, it names the version's own writer.
+   * paths, it names the version's own writer. Missing if there is only one version, or if the versions are too large to
+   * merge.
    */
   readonly setBy?: readonly string[];
   /**

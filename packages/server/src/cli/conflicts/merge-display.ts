@@ -43,7 +43,8 @@ export class MergeDisplay {
   ) {
     this.#rows = rowsOf(merge.root);
     const changes = this.#rows.filter(({ part }) => part.state !== "same");
-    // A text's changes stay in the order of its lines. For JSON, the conflicts come after the merged changes.
+    // The changes are numbered in the order in which they are shown: for a text in the order of its lines, and for JSON
+    // with the conflicts after the merged changes.
     const placeOf = ({ part }: Row): number => Number(merge.kind === "json" && isQuestion(part));
     this.changes = changes.sort((a, b) => placeOf(a) - placeOf(b));
     this.#numbers = new Map(this.changes.map((row, at) => [row, at + 1]));

@@ -55,7 +55,10 @@ export async function askPick(
   }
 }
 
-/** Whether lines of a text are empty or end with a line feed. The last line of a text may lack one. */
+/**
+ * Whether lines of a text are empty or end with a line feed, so that other lines can follow them without running
+ * together. The last line of a text may lack one.
+ */
 function isEnded(lines: string | null): boolean {
   return lines === null || lines === "" || lines.endsWith("\n");
 }

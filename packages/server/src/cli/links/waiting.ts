@@ -94,7 +94,7 @@ export async function waitForSync(
 
 /**
  * Polls the links after a pause. A temporary error, from a node that restarts or is busy or from its proxy, is returned
- * instead of thrown.
+ * instead of thrown, so that `link wait` keeps trying until its timeout.
  */
 async function lookAgain(api: KvorumApi): Promise<LinkList | CliError> {
   await sleep(LOOK_MS);

@@ -19,7 +19,10 @@ const ENDED_LOOK_MS = 50;
 
 export class ProcessTree {
   #child: ChildProcess | undefined;
-  /** The start time of each descendant, by its process id. */
+  /**
+   * The start time of each descendant, by its process id. The time tells it from an unrelated process that gets the
+   * same id later, and must not be signalled.
+   */
   #descendants = new Map<number, string>();
   /**
    * The timer that records the child's descendants periodically, so that they can be signalled later. Once a parent has

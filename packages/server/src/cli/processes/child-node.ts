@@ -60,7 +60,7 @@ export class ChildNode {
       env: node.env as NodeJS.ProcessEnv,
       stdio: ["pipe", "pipe", "pipe"],
       // The node gets a process group of its own. Otherwise Ctrl-C would reach it directly, in addition to the stop
-      // that this process sends it.
+      // that this process sends it, and a second signal ends a node at once instead of cleanly.
       detached: true,
     });
     this.#child.stdin.on("error", () => undefined);
@@ -120,7 +120,8 @@ export function isForGood({ code }: ChildNodeEnd): boolean {
 
 /**
  * The error with which the parent command fails because a node's process has ended. If a restart cannot help (wrong
- * configuration, or a storage fault), it has the node's own exit code, and otherwise the general code for a failure.
+ * configuration, or a storage fault), it has the node's own exit code, so that systemd does not restart the parent
+ * either. Otherwise it has the general code for a failure.
  */
 export function nodeFailed(name: string, when: string, end: ChildNodeEnd): CliError {
   const exit: ExitCode = isForGood(end) ? (end.code as ExitCode) : exitCodes.failed;
