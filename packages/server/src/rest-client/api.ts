@@ -97,7 +97,10 @@ export class KvorumApi {
     return expect(reply, 200, 300, 404).headers[contextHeader];
   }
 
-  /** Whether a quorum read finds a value. Any status but 404 counts as true, also that of an error. */
+  /**
+   * Whether a quorum read finds a value. Any status but 404 counts as true, also that of an error. So only false is
+   * certain: true means that the key may have a value.
+   */
   async exists(bucket: string, key: Key, timeoutMs?: number): Promise<boolean> {
     const path = keyPath(bucket, key, "", { timeout: timeoutMs });
     return (await this.#timed({ method: "HEAD", path }, { timeoutMs })).status !== 404;
@@ -112,8 +115,8 @@ export class KvorumApi {
   }
 
   /**
-   * Stores several versions of a key as siblings, in one request. `body` is the JSON that lists them (a
-   * `SiblingsOrder`).
+   * Stores several versions of a key as siblings, in one request, as an import does for a key that was exported with
+   * siblings. `body` is the JSON that lists them (the API's schema `SiblingsOrder`).
    */
   async putSiblings(
     bucket: string,

@@ -59,8 +59,8 @@ function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
   if (code === "ECONNREFUSED" && isHere) {
     return "; is a node running there? Use --url for another address, or start a local cluster with kvorum dev";
   }
-  // A reset connection, or a response that is not HTTP (`HPE_`), is what a request gets at a node's port for the peer
-  // protocol. So the user may have given the wrong port.
+  // A reset connection, or a response that is not HTTP (`HPE_`), is what a request may get at a node's port for the
+  // peer protocol, if that port cannot answer it with an HTTP error. So the user may have given the wrong port.
   const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
   return isPeerPort ? "; if that is the peer port (--listen, 7401), use the HTTP port instead (--http, 7400)" : "";
 }

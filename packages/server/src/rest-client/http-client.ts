@@ -57,7 +57,10 @@ export class HttpClient {
   readonly security: Pick<HttpClientOptions, "token" | "tls">;
   readonly #credentials: Readonly<Record<string, string>>;
 
-  /** @throws CliError with the usage exit code, if `url` is not a URL. */
+  /**
+   * @throws CliError with the usage exit code, if `url` is not a URL, or `token` does not have the form of a token or a
+   * grant.
+   */
   constructor(
     url: string,
     { connections = 8, silenceMs = 30_000, token, tls, member, findOther, onWarning }: HttpClientOptions = {},

@@ -14,8 +14,8 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | LazyBody;
   /**
-   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). A
-   * {@link LazyBody} is always sent this way.
+   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`), so that a
+   * large body is not uploaded in vain. A {@link LazyBody} is always sent this way.
    */
   readonly offer?: boolean;
   /**

@@ -49,7 +49,8 @@ export interface WriteOptions extends QuorumOptions {
   readonly idempotencyKey?: string;
   /**
    * The number of this attempt to send the write, from 1. With 1, the client promises that it has sent no earlier
-   * attempt with the same idempotency key. A higher number tells the server that such a write may already exist.
+   * attempt with the same idempotency key. A higher number tells the server that such a write may already exist, so it
+   * looks for that on other replicas too, to avoid applying it twice.
    */
   readonly attempt?: number;
   /**
@@ -58,8 +59,9 @@ export interface WriteOptions extends QuorumOptions {
    */
   readonly isUnrelated?: boolean;
   /**
-   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). A body that
-   * is opened only when it is sent, such as a file, is always sent this way.
+   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`), so that a
+   * large body is not uploaded in vain. A body that is opened only when it is sent, such as a file, is always sent this
+   * way.
    */
   readonly offer?: boolean;
 }

@@ -47,8 +47,9 @@ export class RequestGroups {
   constructor(readonly utilization = watchUtilization()) {}
 
   /**
-   * Runs `step`, which starts a request, together with other such steps: at the end of this turn of the event loop, or
-   * on a busy node after a brief wait for more.
+   * Runs `step`, which starts a request, together with other such steps, so that the requests share their messages to
+   * other members. That happens at the end of this turn of the event loop, or on a busy node after a brief wait for
+   * more.
    */
   begin(step: GroupedWork): void {
     const size = this.#waiting.push(step);
@@ -65,7 +66,8 @@ export class RequestGroups {
   }
 
   /**
-   * Runs `step`, which sends a response, at the end of this turn of the event loop, together with the other responses.
+   * Runs `step`, which sends a response, at the end of this turn of the event loop, together with the other responses,
+   * so that the code for sending them stays in the CPU's caches.
    */
   answer(step: GroupedWork): void {
     if (this.#answers.push(step) === 1) setImmediate(this.answerAll);

@@ -31,7 +31,8 @@ export interface HttpServerOptions {
   readonly logsRequests?: boolean;
   /**
    * Whether requests are waiting for the CPU. While they are, the memory that is reserved for processing a large body
-   * is not given to other requests after the usual time (see {@link Room}).
+   * is not given to other requests after the usual time, because admitting more requests would only fill the heap (see
+   * {@link Room}).
    */
   readonly isWorking?: () => boolean;
   /** Adds TLS to a listener; undefined for plain HTTP. */
@@ -140,9 +141,10 @@ export class HttpServer {
   }
 
   /**
-   * Announces that the node will stop soon: its readiness check fails, but it still serves requests. Resolves when no
-   * request has begun for `quietMs`, or at the latest after ten times as long. Health checks, and other requests that
-   * the metrics do not count, do not prolong that wait. Aborting `takenBack` undoes the announcement.
+   * Announces that the node will stop soon: its readiness check fails and each response closes its connection, so that
+   * clients move to other nodes, but it still serves requests. Resolves when no request has begun for `quietMs`, or at
+   * the latest after ten times as long. Health checks, and other requests that the metrics do not count, do not prolong
+   * that wait. Aborting `takenBack` undoes the announcement.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     return this.context.connections.leave(quietMs, takenBack);

@@ -76,8 +76,8 @@ export function offers({ headers }: IncomingMessage, protocol: string): boolean 
 export type Acceptor<T> = (request: IncomingMessage, take: T) => string | undefined;
 
 /**
- * Returns an acceptor for WebSockets of one subprotocol. The package `ws` is loaded only here, since many nodes never
- * need it.
+ * Returns an acceptor for WebSockets of one subprotocol. The package `ws` is not loaded until it is used, since many
+ * nodes never need it.
  */
 export async function webSocketAcceptor(
   protocol: string,

@@ -47,7 +47,10 @@ export const SOCKET_OPTIONS = {
  * memory.
  */
 const WRITING_BYTES_MAX = 4 * linkLimits.frameBytesMax;
-/** The bytes of memory that a queued frame is assumed to use in addition to its content. */
+/**
+ * The bytes of memory that a queued frame is assumed to use in addition to its content. They count toward the limits on
+ * unsent bytes, so that many tiny frames reach those too.
+ */
 const FRAME_BYTES = 512;
 /**
  * How many unsent bytes one WebSocket of a link may hold in addition to its largest message, before it is closed
@@ -59,7 +62,8 @@ const BESIDE_LARGEST_BYTES_MAX = 4 * linkLimits.windowBytesMax;
 const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_MAX;
 /**
  * How many WebSocket pings and pongs a link tolerates in each period of `perMs`, before it closes the connection.
- * Kvorum sends none, but a proxy may.
+ * Kvorum sends none, but a proxy may. They are limited because `ws` answers each ping with a pong, which the limits on
+ * unsent bytes do not count.
  */
 const PINGS = { max: 32, perMs: 10_000 };
 /**

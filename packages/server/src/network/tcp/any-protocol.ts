@@ -1,4 +1,7 @@
-/** The parts of the peer protocol that all releases share: a frame's header, and the messages `hello` and `refused`. */
+/**
+ * The parts of the peer protocol that all releases share: a frame's header, and the messages `hello` and `refused`.
+ * With them, two releases that cannot work together can still tell each other so.
+ */
 import { allMessages, encodeFrame, FRAME_HEADER_BYTES, FRAME_MAGIC, NO_CLUSTER, Writer } from "@kvorum/core";
 import type { Hello, Refused, TextCodec } from "@kvorum/core";
 

@@ -1,6 +1,7 @@
 /**
  * Passes the requests of one client connection through the process's request queue, which limits how many connections
- * begin work in one turn of the event loop. The requests keep their order, and share one place in that queue.
+ * begin work in one turn of the event loop, so that turns stay short and an overloaded node still accepts connections.
+ * The requests keep their order, and share one place in that queue.
  */
 import type { Clock, Envelope, NetworkHandler } from "@kvorum/core";
 import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../../base/request-queue.js";

@@ -20,7 +20,11 @@ const ADDRESS_SHARE = 3 / 4;
 const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
-  /** How many connections without buffered data fit into the share of the memory that one IP address may hold. */
+  /**
+   * How many connections without buffered data fit into the share of the memory that one IP address may hold. If that
+   * is below the port's limit on connections, it replaces that limit when each user's share of the connections is
+   * computed.
+   */
   readonly connectionsMax: number;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;

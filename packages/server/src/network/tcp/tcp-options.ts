@@ -44,7 +44,10 @@ export interface TcpNetworkOptions {
   /** This node's TLS settings; undefined for connections without TLS. */
   readonly tls?: PeerTls | undefined;
   readonly text: TextCodec;
-  /** Whether this node may connect to an address. If not, the address counts as unreachable. */
+  /**
+   * Whether this node may connect to an address. If not, the address counts as unreachable. This keeps a node that was
+   * restored only to read a backup from contacting the live cluster.
+   */
   readonly mayDial?: ((address: Address) => boolean) | undefined;
   /**
    * Returns this node's greeting (its handshake message) for a new connection. `to` is the address that it dials, or

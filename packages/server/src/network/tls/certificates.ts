@@ -33,7 +33,7 @@ interface Loaded {
   readonly pem: CheckedTls["pem"];
   readonly context: SecureContext;
   readonly own: X509Certificate;
-  /** The certificate of the chain that expires first. */
+  /** The certificate of the chain that expires first. Its date is the one that the operator is warned of. */
   readonly firstToEnd: Link;
 }
 

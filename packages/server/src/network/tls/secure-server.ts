@@ -16,7 +16,10 @@ const TLS_RECORD = 0x16;
  * to transfer the certificates.
  */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
-/** How many TLS handshakes may be in progress at once. Above this number, the oldest is closed. */
+/**
+ * How many TLS handshakes may be in progress at once. Above this number, the oldest is closed, so that clients which
+ * never finish theirs can neither fill the memory nor keep new ones out.
+ */
 const HANDSHAKES_MAX = 1_024;
 
 export interface TlsForServer {

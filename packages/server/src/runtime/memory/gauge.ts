@@ -36,13 +36,13 @@ const LEFT = { collect: 1.3, near: 1, free: 0.7, full: 0.55, refuse: 0.4, exhaus
 const FRAGMENTS_SHARE = 1 / 4;
 /**
  * A garbage collection that only serves to find out whether the memory is full normally waits at least `ms` after the
- * last such collection, and at least `times` as long as that one took. It comes sooner only if the memory in use has
- * grown much since.
+ * last such collection, and at least `times` as long as that one took, so that their pauses take only a small part of
+ * the node's time. It comes sooner only if the memory in use has grown much since.
  */
 const JUDGE_AGAIN = { ms: 2_000, times: 30 } as const;
 /**
  * While the node refuses new keys because its memory is full, it collects garbage to see whether deletes have made
- * room. Those collections are at least this far apart.
+ * room. Those collections are at least this far apart, because each pauses the node.
  */
 const FULL_AGAIN_MS = 10_000;
 /** How often the memory limit of the container or machine is read again, since a container can be resized. */
@@ -73,8 +73,9 @@ const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
  */
 const RESERVED_MS = 250;
 /**
- * The time between two periodic measurements of the memory. It is `busy` if the free memory is below `LEFT.free`, or
- * below `LEFT.collect` while a large request has arrived in the last `BUSY_MS`. Otherwise it is `calm`.
+ * The time between two periodic measurements of the memory. It is the short `busy` if memory could run out within
+ * the longer interval: when the free memory is below `LEFT.free`, or below `LEFT.collect` while a large request has
+ * arrived in the last `BUSY_MS`. Otherwise it is `calm`.
  */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
@@ -144,7 +145,7 @@ export class Gauge implements MemoryGauge {
   #lowest = { totalBytes: 0, bufferBytes: 0 };
   /**
    * The total size of the large requests that have asked for admission since the memory was last measured. From 1 MiB
-   * on, the next such request causes a new measurement.
+   * on, the next such request causes a new measurement, so that a burst is not admitted by an outdated one.
    */
   #unmeasuredBytes = 0;
   /**
