@@ -6,7 +6,8 @@ const RETRIES = /^(\d{1,6})\//;
 const RANDOM_UUID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
 /**
  * Matches ten equal digits after a hyphen, as in `00000000-0000-4000-8000-000000000001`. That reveals an invocation ID
- * which looks like a random UUID, but which a test has made up. Fewer than one random UUID in a billion has such a run.
+ * which looks like a random UUID, but which a test has made up, and may use for many calls. These must not be mistaken
+ * for retries of each other. Fewer than one random UUID in a billion has such a run.
  */
 const LONG_RUN = /-(.)\1{9}/;
 const NEVER_RESENDS = /\bmd\/nodejs|\bBotocore\//;
@@ -30,9 +31,9 @@ export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
 
 /**
  * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Each
- * request that is marked as a first attempt then counts as a new call. So this is true only for the SDKs for Node.js
- * and Python: browsers and libcurl may send a request again by themselves, still marked as the first attempt, and it
- * would apply twice (I950).
+ * request that is marked as a first attempt then counts as a new call. Otherwise a second call with the same body would
+ * be taken for a retry, and not applied. This is true only for the SDKs for Node.js and Python: browsers and libcurl
+ * may send a request again by themselves, still marked as the first attempt, and it would apply twice (I950).
  */
 export function hasFixedId(headers: IncomingHttpHeaders): boolean {
   const id = invocationIdIn(headers);

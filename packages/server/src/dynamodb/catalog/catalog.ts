@@ -13,8 +13,9 @@ import type { Table } from "../model/table.js";
 export type TableWatcher = (now: Table | undefined, before: Table | undefined) => void;
 
 /**
- * The limit for a table's definition after decompression. Definitions are gossiped in compressed form, in facts of at
- * most 4 KiB, and no real one that fits there comes near this size.
+ * The limit for a table's definition after decompression, which bounds the memory that decoding a malformed one can
+ * take. Definitions are gossiped in compressed form, in facts of at most 4 KiB, and no real one that fits there comes
+ * near this size.
  */
 const DEFINITION_BYTES_MAX = 256 * 1024;
 

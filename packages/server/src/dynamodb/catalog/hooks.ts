@@ -11,8 +11,8 @@ import type { Catalog } from "./catalog.js";
 import { CHANGE_TABLE } from "./entry.js";
 
 /**
- * The functions on items and tables that every member must be able to run, even one that does not serve the DynamoDB
- * API.
+ * The functions on items and tables. They run at a key's owner, so every member must have them, even one that does not
+ * serve the DynamoDB API.
  */
 const tableFunctions: readonly KeyFunction[] = [WRITE_ITEM, MERGE_ITEM, STORE_MERGE, CHANGE_TABLE];
 

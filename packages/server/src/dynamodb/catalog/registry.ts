@@ -35,7 +35,10 @@ export interface PendingOperation {
    * random one is used.
    */
   readonly name?: OperationName;
-  /** Set for a retry: an upper bound for how long ago the first attempt began. */
+  /**
+   * Set for a retry: an upper bound for how long ago the first attempt began. The search for an earlier attempt's
+   * outcome reaches back this far.
+   */
   readonly ageMs?: number | undefined;
   /** Until when temporary failures are retried, on the monotonic clock. */
   readonly deadlineAtMs: number;
@@ -416,8 +419,8 @@ function revisionOf({ table, dropped }: CatalogEntry): number {
 
 /**
  * Whether a table is new, or its definition's JSON gets longer. Only such changes must leave some room below the size
- * limit for definitions. One character is ignored, so that changing `true` to `false`, as in turning off deletion
- * protection, does not count.
+ * limit for definitions. That room is for later changes that must not fail, such as turning off deletion protection.
+ * One character is ignored, so that changing `true` to `false` does not count.
  */
 function grows(before: Table | undefined, after: Table): boolean {
   return before === undefined || JSON.stringify(after).length > JSON.stringify(before).length + 1;

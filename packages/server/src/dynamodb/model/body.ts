@@ -1,4 +1,7 @@
-/** Parses the JSON of a request, but first rejects one whose depth or number of elements no valid request can have. */
+/**
+ * Parses the JSON of a request. A large body is first checked for a depth or a number of elements that no valid request
+ * can have, because parsing such a body could take too much time and memory.
+ */
 import { guardedJson, withoutPause, type Extent, type JsonGuard, type Steps } from "@kvorum/core";
 import { invalid } from "./errors.js";
 import { unreadable } from "./json.js";

@@ -15,8 +15,9 @@ export const isName = (text: string): boolean =>
  */
 export const ITEM_BYTES_MAX = 409_600;
 /**
- * Kvorum's own limit, which Amazon does not have, for an item's stored JSON. A valid item exceeds it only with tens of
- * thousands of numbers such as 1e125, which are stored without an exponent.
+ * Kvorum's own limit, which Amazon does not have, for an item's stored JSON. A valid item exceeds it only with
+ * thousands of numbers such as 1e125, which are stored without an exponent. Without it, an item of 400 KB could take 18
+ * MB, and its updates would time out.
  */
 export const ITEM_JSON_BYTES_MAX = 4 * 1024 * 1024;
 export const PARTITION_KEY_BYTES_MAX = 2048;

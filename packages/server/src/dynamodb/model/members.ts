@@ -42,8 +42,9 @@ export const tableCalled = {
  */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
 /**
- * The validator for a request field that holds one attribute value. It only requires a JSON object. As with
- * `attributeMap`, errors in the content are reported later, by `readValue`.
+ * The validator for a request field that holds one attribute value. It only requires a JSON object. The content is
+ * checked later, by `readValue`, because Amazon first reports the errors in the lengths and enums of all request
+ * fields.
  */
 export const attributeValue: Shape<JsonObject> = { read: asObject };
 

@@ -63,7 +63,10 @@ export interface Index {
 }
 
 export interface GlobalIndex extends Index {
-  /** The index's ID. It differs from that of every earlier index of the table, even one with the same name. */
+  /**
+   * The ID under which nodes store the index. It differs from that of every earlier index of the table, so that an
+   * index which is created again under the same name does not get the entries of the old one.
+   */
   readonly id: string;
   /** `CREATING` until the items that existed before the index have been added to it. */
   readonly status: "CREATING" | "ACTIVE";

@@ -1,4 +1,7 @@
-/** Turns what a parser has read into conditions and actions, and refuses what is wrong for every item. */
+/**
+ * Turns the syntax that a parser has read into conditions and actions. It rejects the errors that can be found without
+ * an item, such as an unknown function, or a literal of the wrong type.
+ */
 import { type DynamoError, echo, invalid } from "../errors.js";
 import { IN_OPERANDS_MAX } from "../limits.js";
 import { compareValues } from "../values/compare.js";

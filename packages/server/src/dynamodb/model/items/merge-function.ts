@@ -84,7 +84,10 @@ export const STORE_MERGE: VersionsFunction<string> = {
   read: (reader) => reader.string(),
 };
 
-/** Whether the item has several concurrent values, and no delete that conflicts with them. */
+/**
+ * Whether the item has several concurrent values, and no delete that conflicts with them. Only then may a read have
+ * their merge stored in their place, because that would also drop the conflicting delete.
+ */
 export function hasOnlyValues(bucket: string, state: KeyState): boolean {
   const { versions } = conflictStory(bucket, state, 0);
   return versions.length > 1 && versions.every(({ deleted }) => !deleted);
@@ -152,9 +155,10 @@ function reaches(update: Update, { steps }: OpenPath): boolean {
  * item's current versions, from which `value` was computed. `applied` lists the update's actions that `value` already
  * reflects: all of them, or none if the merged item is only being stored ahead of the update.
  *
- * A put resolves all of the item's conflicts. An update resolves those at the paths that it assigns or removes, and
- * that of a blended set which it changes (see below). It keeps the others. It also keeps a delete that conflicts with
- * the item as a sibling, unless that is the newest version, so that the update has found no item.
+ * A put resolves all of the item's conflicts. An update resolves those at the paths that it assigns or removes. If it
+ * changes a set that one writer has emptied while others added to it, it resolves that conflict too. It keeps the
+ * others. A delete that conflicts with the item also stays as a sibling, unless it is the newest version, in which case
+ * the update has found no item.
  */
 function versionsOfWrite(
   hashing: Hashing,

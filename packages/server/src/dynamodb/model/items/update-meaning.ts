@@ -58,7 +58,8 @@ interface Edit {
   readonly type?: "N" | "L";
   /**
    * Whether the action treats a missing attribute as zero or as empty, as `ADD` does. False if it starts from another
-   * default, as in `if_not_exists(n, :ten) + :one`.
+   * default, as in `if_not_exists(n, :ten) + :one`. On a missing attribute, it then counts as an assignment, so that a
+   * merge does not add that default once for each concurrent writer.
    */
   readonly startsEmpty: boolean;
 }
@@ -66,8 +67,9 @@ interface Edit {
 const IN_LIST: Edit = { type: "L", startsEmpty: true };
 
 /**
- * Describes an action that builds on the value at its own path, as `ADD n :x` and `SET l = list_append(l, :x)` do.
- * Undefined for any other action.
+ * Describes an action that builds on the value at its own path, as `ADD n :x` and `SET l = list_append(l, :x)` do, so
+ * that a merge can combine it with concurrent changes of that value. Undefined for any other action, which is an
+ * assignment or a removal.
  */
 function editOf(action: Action): Edit | undefined {
   if (action.op === "REMOVE") return undefined;

@@ -152,7 +152,7 @@ const SHOWING = '{"Item":';
 /**
  * The JSON of the item that a write's failure carries, if its condition has failed and the request has asked for the
  * item in that case. Otherwise undefined. It is also undefined for a retry whose failure is replayed from a
- * deduplication record, because that failure has only a text message as its detail.
+ * deduplication record although the condition now holds, because that record stores only the error's code.
  */
 export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
   return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;

@@ -135,8 +135,8 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
     if (sample !== undefined) checkIndexKeys(indexes, { [name]: sample }, "update");
   }
   checkKeysAreScalars(table, updatedPaths(update));
-  // An update whose SET actions alone bring more data than an item may hold is rejected here, even if its condition
-  // would fail, or `if_not_exists` would leave the item small.
+  // As at Amazon, an update whose SET actions alone bring more data than an item may hold is rejected before the item
+  // is read, even if its condition would fail, or `if_not_exists` would leave the item small.
   if (broughtBytes(update.filter(({ op }) => op === "SET")) > ITEM_BYTES_MAX)
     throw new SchemaMismatch(updateTooLarge().message);
 }

@@ -1,6 +1,7 @@
 /**
- * Picks the next page of a strongly consistent Query of a local index, by sorting items that arrive in any order by
- * their key in the index. It keeps only about one page of them in memory.
+ * Picks the next page of a strongly consistent Query of a local index. Such a Query reads the current items from the
+ * table, so they may arrive in any order, and are sorted here by their key in the index. Only about one page of them is
+ * kept in memory.
  */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";

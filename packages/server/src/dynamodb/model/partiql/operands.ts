@@ -129,9 +129,9 @@ export abstract class Operands extends Grammar {
   }
 
   /**
-   * Simplifies the comparison of a condition with a boolean literal. `contains(a, 1) = true` and `contains(a, 1) <>
-   * false` become `contains(a, 1)`, and the opposite comparisons become its negation. Anything else is returned as it
-   * is.
+   * Rewrites the comparison of a condition with a boolean literal, because a condition cannot be an operand in the
+   * trees of DynamoDB's expressions. `contains(a, 1) = true` and `contains(a, 1) <> false` become `contains(a, 1)`, and
+   * the opposite comparisons become its negation. Anything else is returned as it is.
    */
   private withoutTruthValue(parsed: Syntax): Syntax {
     if (!("name" in parsed) || (parsed.name !== "=" && parsed.name !== "<>")) return parsed;

@@ -97,8 +97,8 @@ function refuseColder(
 }
 
 /**
- * Rejects an update that sets the provisioned throughput to what it already is. `subject` is "table", or "index" and
- * its name.
+ * Rejects an update that sets the provisioned throughput to what it already is, as Amazon does. `subject` names what is
+ * updated, for the error message: "table", or "index" and its name.
  */
 export function refuseSameThroughput(subject: string, { provisioned }: Capacity, members: CapacityMembers): void {
   const { ReadCapacityUnits: read, WriteCapacityUnits: write } = members.ProvisionedThroughput ?? {};
