@@ -8,7 +8,8 @@ import { formatSize } from "./size.js";
 const MIB = 1024 * 1024;
 /**
  * An estimate of the memory that a node needs in addition to its `--memory` budget, which covers caches and buffers:
- * for Node.js itself, and for the index of a million keys.
+ * for Node.js itself, and for the index of a million keys. The default budget leaves this much free if it can, and a
+ * budget that does not causes a warning.
  */
 const BESIDE_BYTES = 192 * MIB;
 

@@ -16,7 +16,7 @@ export function typedPath(path: string, home = homedir()): string {
 
 /**
  * Whether a path begins with something that only a shell could expand, such as `~bob` or `$DATA`, and does not exist
- * literally.
+ * literally. A setting with such a path is refused, because the user hardly means a directory of that name.
  */
 export function needsShell(path: string): boolean {
   return /^[~$]/.test(path) && !existsSync(path);

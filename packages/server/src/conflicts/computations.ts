@@ -99,9 +99,9 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
 };
 
 /**
- * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES`, which belongs
- * to the computations of writes that can have a worker process of their own (`writeComputations`). The copy does not,
- * so a large resolution does not occupy the process that applications' patches need.
+ * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES`. The original
+ * is listed in `writeComputations`, which can have a worker process of their own. The copy is not listed there, so that
+ * a large resolution does not occupy the process that applications' patches need.
  */
 export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 

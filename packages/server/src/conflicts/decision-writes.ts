@@ -22,7 +22,7 @@ export function undoWrite(resolution: string, at: number): string {
 
 /**
  * Returns a function that tells which of the idempotency keys in `writes` created a version: its index, or undefined if
- * none did.
+ * none did. By this, the versions that a resolution or its undo has written are told from those of other writers.
  */
 export function writeAmong(
   keys: NodeKeys,

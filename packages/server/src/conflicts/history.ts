@@ -104,7 +104,8 @@ export interface HistoryLine extends Resolution {
 
 /**
  * Adds to each resolution of a conflict whether it can be undone. It can if it is its key's latest, is not undone yet,
- * was not concurrent with another write, and is younger than `KEPT_SECONDS`. `entries` must have the newest first.
+ * was not concurrent with another write, and is younger than `KEPT_SECONDS`, after which the versions that it replaced
+ * are no longer stored. `entries` must have the newest first.
  */
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();

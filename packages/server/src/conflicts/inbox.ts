@@ -158,8 +158,9 @@ export interface ShownConflict {
    */
   readonly carried: boolean;
   /**
-   * For each version, the writers who set its conflicting values, or its own writer if the versions have no conflict at
-   * single paths. Undefined if there are fewer than two versions, or if they are too large to merge.
+   * For each version, the writers who set its conflicting values, so that a person sees whose changes conflict. It is
+   * the version's own writer if there are no conflicts at single paths to go by, as for a delete or a binary value.
+   * Undefined if there are fewer than two versions, or if they are too large to merge.
    */
   readonly parties: Parties | undefined;
   readonly reading: ShownValue | undefined;

@@ -46,16 +46,20 @@ interface Place {
 export class JsonParts {
   /**
    * Whether some conflict in the rows built so far offers *woven* values: ones that combine the changes of several
-   * versions (offers.ts). The values offered for it then differ from what the versions themselves hold.
+   * versions (offers.ts). The values offered for it then differ from what the versions themselves hold, so taking a
+   * stored version in their place would lose the others' changes.
    */
   isWoven = false;
   readonly #open = new Map<string, OpenPath>();
   readonly #openOrders = new Map<string, OpenPath>();
-  /** The paths that have an unresolved conflict somewhere below them. */
+  /**
+   * The paths that have an unresolved conflict somewhere below them. These are split into rows for their children if
+   * possible, so that the conflict gets a row of its own.
+   */
   readonly #aboveOpen = new Set<string>();
   /**
    * For each path, the indexes of the versions that are known to have changed it, or something below it, since their
-   * common ancestor.
+   * common ancestor. The path's row names them as the versions that changed it.
    */
   readonly #changers = new Map<string, Set<number>>();
   readonly #ancestors = new Map<string, Held>();

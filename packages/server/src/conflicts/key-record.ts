@@ -175,8 +175,8 @@ export async function dropRecord(
 }
 
 /**
- * The names of all keys for which a record of their conflict resolutions is stored. This reads every record, because
- * records are stored under hashes of the names.
+ * The names of all keys for which a record of their conflict resolutions is stored. A purge of all keys with a prefix
+ * needs this to find their records. It reads every record, because records are stored under hashes of the names.
  */
 export async function* namesWithRecords(keys: NodeKeys): AsyncGenerator<Name> {
   let cursor: string | undefined;

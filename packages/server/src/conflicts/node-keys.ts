@@ -155,7 +155,8 @@ export class NodeKeys {
   }
 
   /**
-   * Runs a computation, in a worker process if its input is large.
+   * Runs a computation, such as a merge. If its input is large and the node has worker processes, it runs in one of
+   * them, so that it does not block other requests.
    * @throws NodeFailure
    */
   compute<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result> {
@@ -263,7 +264,10 @@ export class NodeKeys {
     return done.context;
   }
 
-  /** Stores several versions of a key as siblings, atomically: all of them or none. */
+  /**
+   * Stores several versions of a key as siblings, atomically: all of them or none. An undo restores a conflict's
+   * versions in this way, and so does an import.
+   */
   async writeSiblings(name: Name, argument: Siblings, call: SiblingsCall): Promise<void> {
     const { node, primitives } = this.#options;
     const via = call.isOfTable === true ? "dynamodb" : "http";

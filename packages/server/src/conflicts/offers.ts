@@ -5,8 +5,9 @@ type Values = readonly (Json | undefined)[];
 
 /**
  * Whether the conflicting values at a path are *woven*: they differ from what their versions hold, because the merge
- * has added the non-conflicting changes of other versions. That can happen in lists, texts and sums. `values` has each
- * version's own value at the path.
+ * has added the non-conflicting changes of other versions. That can happen in lists, texts and sums. A person must then
+ * be offered these values, because a version's own would lose those changes. `values` has each version's own value at
+ * the path.
  */
 export function isWoven({ candidates }: OpenPath, values: Values): boolean {
   return candidates.some(({ value, versions }) => versions.some((at) => !sameJson(value, values[at])));

@@ -221,8 +221,9 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
 }
 
 /**
- * Whether the key has a version, a value or a delete, that the read which gave `context` had not seen. If that read
- * found no key, only values count.
+ * Whether the key has a version, a value or a delete, that the read which gave `context` had not seen. If so, a
+ * resolution that is based on that read is concurrent with another write, and cannot be undone. If the read found no
+ * key, only values count.
  */
 function isWrittenSince(keys: NodeKeys, { siblings }: KeyState, context: Uint8Array): boolean {
   if (context.length === 0 || isTokenOfNothing(context)) return siblings.some(({ deleted }) => !deleted);

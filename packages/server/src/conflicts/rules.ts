@@ -56,7 +56,7 @@ export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): 
   const result = valueDocument(merge.bytes);
   if (merge.kind !== "json") return writeBack(shown, { kind: "value", ...result });
   // The rule `higher` takes the larger of conflicting numbers. If its result equals one of the versions, that version
-  // is written as it is, and not as newly printed JSON.
+  // is written as it is, with its own formatting, content type and expiry, and not as newly printed JSON.
   const from = way === "higher" ? parsed.findLastIndex((each) => each.ok && sameJson(each.value, merge.value)) : -1;
   return writeBack(shown, from === -1 ? { kind: "merge", from: last, text: result.value } : { kind: "take", from });
 }

@@ -46,7 +46,8 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 /**
  * Checks that the value which resolves a conflict in a DynamoDB table is a valid item with an unchanged key, and
  * returns the write in the form that the table stores (I407). A delete is always accepted. `shown` are the versions
- * being resolved: a value that one of them already has need not fit the key types of the table's indexes.
+ * being resolved: a value that one of them already has need not fit the key types of the table's indexes, because it
+ * may be older than they are.
  * @throws NodeFailure if the value is no valid item of this table, or has another key
  */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {

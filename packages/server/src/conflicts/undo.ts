@@ -177,7 +177,10 @@ function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn:
   throw new ChangedSince("this key was deleted or has expired since");
 }
 
-/** The number of writes that `now` has seen, and `before` has not. */
+/**
+ * The number of writes that `now` has seen, and `before` has not. An undo uses this to check that the resolution was
+ * the key's only write between the two states.
+ */
 function writesBetween(before: KeyState, now: KeyState): number {
   return countEvents(now.vector) - countEvents(now.vector.intersection(before.vector));
 }
@@ -194,7 +197,7 @@ function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, be
 /**
  * If all of `versions` were written back by the undo of the key's last resolution, returns their originals from
  * `known`, the stored record of that resolution. These have the writers and times that the versions first had, and not
- * those of the undo. Otherwise undefined.
+ * those of the undo, so that the conflict can be shown as it first was. Otherwise undefined.
  */
 export async function restoredFrom(
   keys: NodeKeys,

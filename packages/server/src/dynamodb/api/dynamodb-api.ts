@@ -90,7 +90,10 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   });
 }
 
-/** Whether a request is signed and does not come from a browser. Browsers send `Origin` with every POST. */
+/**
+ * Whether a request is signed and does not come from a browser. Browsers send `Origin` with every POST. In a cluster
+ * that requires tokens, such a request needs none of the checks against foreign web pages.
+ */
 function isSignedByProgram({ headers }: IncomingMessage): boolean {
   return headers.authorization !== undefined && (headers.origin ?? headers["sec-fetch-site"]) === undefined;
 }

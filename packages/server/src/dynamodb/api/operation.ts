@@ -112,8 +112,9 @@ export interface Context extends Home, Omit<Served, "access"> {
   /** The attempt's number according to the SDK, from 1. Even a first attempt may arrive twice, or after the second. */
   readonly attempt: number | undefined;
   /**
-   * The request's JSON as it arrived, after decompression. Empty for the operations that an import, an export or a
-   * restore runs.
+   * The request's JSON as it arrived, after decompression. It is hashed into the idempotency keys of the request's
+   * writes. Empty for the operations that an import, an export or a restore runs, and for the deletion of expired
+   * items.
    */
   readonly body: Uint8Array;
   /**

@@ -50,7 +50,8 @@ export class Expirer {
   #cancel: (() => void) | undefined;
   /**
    * Whether the last round has made progress: it deleted an item, or found that the item was already gone or no longer
-   * expired. A page of the search `others` counts only if it had no items of that second kind. After progress, the next
+   * expired. A page of overdue items, which another owner should have deleted, counts only if it had no item that was
+   * gone or no longer expired, because that suggests that another member is deleting them too. After progress, the next
    * page of expired items follows without a pause.
    */
   #hasAdvanced = false;

@@ -68,8 +68,9 @@ const CANCELLED_BY = /^\{"invocation":"(\w+)","reasons"/;
 const INNOCENT: Reason = { Code: "None" };
 const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
 /**
- * The limit for the stored JSON of the items that one transaction reads. It is far above Amazon's limit, because an
- * item's JSON is larger than the size that Amazon counts, though usually by a third at most.
+ * The limit for the stored JSON of the items that one transaction reads, which bounds the memory that the read takes.
+ * Amazon's limit is checked afterwards, and this one is far above it so as not to reject what Amazon accepts: an item's
+ * JSON is larger than the size that Amazon counts, though usually by a third at most.
  */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
 /**

@@ -56,8 +56,8 @@ export const batchGetItem: Operation = async (json, context) => {
     const keys = request.Keys.map((key) => readItem(key, allowance));
     return { name, request, keys, projection: readExpressions(request, "projection").projection };
   });
-  // The tables' parameters are also validated as if they were one table's, so that a batch is rejected if one table
-  // uses `ProjectionExpression` and another the legacy `AttributesToGet`.
+  // The tables' parameters are also validated as if they were one table's, because Amazon rejects a batch in which one
+  // table uses `ProjectionExpression` and another the legacy `AttributesToGet`.
   checkCombination(Object.assign({}, ...Object.values(RequestItems)) as Read<typeof KEYS>, "projection");
   const reads = asked.flatMap((ofTable) => {
     const table = context.table(ofTable.name, "read");
@@ -96,8 +96,9 @@ export const batchGetItem: Operation = async (json, context) => {
 };
 
 /**
- * One item's part of the response to a BatchGetItem. `bytes` is the length of its JSON. `size` and `wholeSize` are its
- * sizes by Amazon's rules, after the projection and before it.
+ * One item's part of the response to a BatchGetItem. `bytes` is the length of its JSON. `size` is its size by Amazon's
+ * rules after the projection, which counts toward the response's size limit. `wholeSize` is that size before the
+ * projection, from which the consumed capacity is computed.
  */
 interface Shown {
   readonly json: RawJson | undefined;

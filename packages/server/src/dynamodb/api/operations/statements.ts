@@ -294,8 +294,8 @@ async function selectTogether(context: Context, selects: readonly Select[], mete
     ({ table }, at) => [table, unitsOf(2 * readUnits(storedSize(items[at]), true))] as const,
   );
   return printed({
-    // In a transaction, selected paths keep their nesting, as those of a ProjectionExpression do. Every other SELECT
-    // flattens them into columns.
+    // As at Amazon, the selected paths keep their nesting in a transaction, like those of a ProjectionExpression. Every
+    // other SELECT flattens them into columns.
     Responses: await mapInSteps(context, selects, ({ paths }, at) => ({ Item: shownItem(items[at], paths) })),
     ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
   });

@@ -114,8 +114,8 @@ export const transactGetItems: Operation = async (json, context) => {
       )
     : [];
   return printed({
-    // If the projection leaves nothing of an item, its response has no `Item`. GetItem returns an empty one in that
-    // case.
+    // As at Amazon, if the projection leaves nothing of an item, its response has no `Item`. GetItem returns an empty
+    // one in that case.
     Responses: await mapInSteps(context, asked, ({ projection }, at) => {
       const Item = shownItem(items[at], projection);
       return Item?.bytes.length === "{}".length ? {} : { Item };
