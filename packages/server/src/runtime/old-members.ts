@@ -95,8 +95,9 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
 type Answer = FrameHeader | "cut off" | "silent";
 
 /**
- * Sends a greeting (the peer protocol's handshake) with the protocol version `protocol`, in the role of a joining node,
- * which needs no token, and reads the header of the response. It does not ask to join.
+ * Sends a greeting (the peer protocol's handshake) with the protocol version `protocol`, and reads the header of the
+ * response, which shows the other node's cluster and a protocol version. It greets in the role of a joining node, which
+ * needs no token, but does not ask to join.
  */
 function greet(
   { primitives }: Probing,

@@ -1,5 +1,5 @@
 /**
- * Starts a real node from its configuration. Only in the stages that this file calls do the ports of the core get their
+ * Starts a real node from its configuration. The stages that this file calls give the ports of the core their
  * implementations: TCP, files, clock and random numbers. Each stage registers its own cleanup with `Shutdown`.
  */
 import type { Log } from "@kvorum/core";

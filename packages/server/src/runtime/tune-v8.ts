@@ -16,8 +16,9 @@ const FLAGS = [
   // Collect the young generation on one thread. Few of its objects survive a collection, and on a busy machine, waiting
   // for helper threads takes longer than copying those.
   "--no-parallel-scavenge",
-  // The objects that a request holds while it waits for other members look long-lived to V8. With pretenuring, it would
-  // allocate all such objects in the old generation.
+  // The objects that a request holds while it waits for other members look long-lived to V8, although they end with the
+  // request. With pretenuring, it would allocate all such objects in the old generation, where only a costly full
+  // collection frees them.
   "--no-allocation-site-pretenuring",
   // `collectGarbage` needs the function `gc`. Only V8 contexts that are created after this flag is set have it.
   "--expose-gc",

@@ -25,15 +25,17 @@ const BUSY_FROM = 0.25;
  */
 const BATCHES = { min: 17, max: 127 };
 /**
- * A busy log delays a flush briefly, until it has collected as many write batches as the previous flush had, but never
- * for more than this many. Writes that arrive later keep the CPU busy during the flush.
+ * So that more writes share a flush, a busy log delays it briefly, until it has collected as many write batches as the
+ * previous flush had. This is the most batches that it waits for: writes that arrive later are better left to keep the
+ * CPU busy during the flush.
  */
 const BATCHES_ENOUGH = 48;
 
 /**
  * Returns the log's hooks for group commit. Normally they flush at the end of this turn of the event loop. If the
- * process is busy and the previous flush had a medium number of write batches (`BATCHES`), they first wait up to
- * `GATHER_MS` for as many again, or for `BATCHES_ENOUGH` if that is less.
+ * process is busy and the previous flush had a medium number of write batches (`BATCHES`), they save CPU time by
+ * letting more writes share the flush: they first wait up to `GATHER_MS` for as many batches again, or for
+ * `BATCHES_ENOUGH` if that is less.
  */
 export function gatherBatches(utilization = watchUtilization()): Required<Pick<LogOptions, "defer" | "onBatch">> {
   let gathered = 0;

@@ -60,8 +60,8 @@ export class Group {
 }
 
 /**
- * The last write of each key with `from <= key < end`, sorted by key. `groups` are sets of uncommitted writes, the
- * oldest first.
+ * The last write of each key with `from <= key < end`, sorted by key, which a scan merges with what LMDB has committed.
+ * `groups` are sets of uncommitted writes, the oldest first.
  */
 export function writesBetween(groups: readonly (Group | undefined)[], from: Buffer, end: Buffer): KeyedWrite[] {
   const latest = new Map<string, KeyedWrite>();

@@ -53,15 +53,16 @@ export function hashIn(key: Buffer): bigint {
 
 /**
  * The size of the header before a record's value in LMDB. It holds the record's *marks*, which a scan can return
- * without decoding the value: a hash of its content (`digest`, u64), and two small numbers that the node stores with it
- * (`mark`, u8, and `tag`, u16).
+ * without decoding the value: a hash of its content (`digest`, u64), and two small numbers (`mark`, u8, and `tag`, u16)
+ * by which the node classifies the record, for example by its bucket.
  */
 const MARKS_BYTES = 11;
 
 /**
- * Encodes a record as a value of LMDB: a header with the digest, mark and tag that index scans return; then, if the key
- * is too long for an LMDB key, its length (u16) and its bytes; and then the record's value. Undefined if the write
- * removes the record.
+ * Encodes a record as a value of LMDB. First comes a header that scans can return without decoding the record: the
+ * digest of its content, and the two numbers by which the node classifies it (`mark` and `tag`). If the key is too long
+ * for an LMDB key, its length (u16) and its bytes follow. Last comes the record's value. Undefined if the write removes
+ * the record.
  */
 export function recordValue(write: RecordWrite): Buffer | undefined {
   if (write.value === undefined) return undefined;

@@ -92,8 +92,9 @@ class LmdbStorage implements Storage {
   #flushing: Group | undefined;
   #scheduled = false;
   /**
-   * Set after a commit has failed for another reason than a full disk: its writes, which may or may not be on disk, and
-   * those that were waiting behind it. Their keys then read as damaged, and the store accepts no further writes.
+   * Set after a commit has failed, unless the disk was only full and the stored data is certainly unchanged. It has
+   * that commit's writes, which may or may not be on disk, and those that were waiting behind it. Their keys then read
+   * as damaged, and the store accepts no further writes.
    */
   #doubtful: readonly Group[] | undefined;
   #closing: (() => void) | undefined;
@@ -131,8 +132,8 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * Gives `visit` only each record's hash and header (its digest, mark and tag), and not its value. LMDB may still read
-   * the value's pages from the disk.
+   * Gives `visit` only each record's hash and its small header, which has the digest of its content, for callers that
+   * need no values, such as the builder of Merkle trees. LMDB may still read the value's pages from the disk.
    */
   scanIndex(
     partition: number,
@@ -331,9 +332,10 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * Whether the failed commit has certainly left the stored data as it was. LMDB writes and flushes new pages first,
-   * and then the root that refers to them. If it failed before the root, it accepts further transactions. If it failed
-   * at the root, it is unknown which root is on disk, and LMDB refuses all transactions.
+   * Whether the failed commit has certainly left the stored data as it was, without which the store cannot continue
+   * after a full disk. LMDB writes and flushes new pages first, and then the root that refers to them. If it failed at
+   * the root, it is unknown which root is on disk, and LMDB refuses all further transactions. So this tries an empty
+   * one.
    */
   #rootUnchanged(): boolean {
     try {

@@ -16,8 +16,9 @@ import { ReadQueue } from "./read-queue.js";
 type Failure = { readonly code?: string | undefined } | null | undefined;
 
 /**
- * `full` if there was no space: on the disk, within a quota or within the process's limit for file sizes. `failed` for
- * all other errors.
+ * Translates a system error for the store. It is `full`, from which the store can recover, if there was no space: on
+ * the disk, within a quota or within the process's limit for file sizes. All other errors are `failed`, which means
+ * that the state of the file is unknown.
  */
 function errorOf(error: Failure): DiskError | undefined {
   if (!error) return undefined;
@@ -35,8 +36,9 @@ export class NodeDisk implements Disk {
   readonly #owner: Owner | undefined;
 
   /**
-   * `onTruncated` is called when a file was truncated, before anything is appended to it again. With the flags `r`,
-   * files can only be read, which also works in a read-only backup.
+   * `onTruncated` is called when a file was truncated, before anything is appended to it again, so that backups learn
+   * that bytes which they have read may change. With the flags `r`, files can only be read, which also works in a
+   * read-only backup.
    */
   constructor(
     readonly folder: string,
@@ -77,7 +79,10 @@ export class NodeDisk implements Disk {
     });
   }
 
-  /** Creates a hard link to the file in `folder`, or a copy if that folder is on another file system. */
+  /**
+   * Makes the file `name` appear in `folder` too: as a hard link, which takes no space, or as a copy if that folder is
+   * on another file system.
+   */
   link(name: string, folder: string, done: Done): void {
     this.#unlessMoved(done, () => {
       const to = join(folder, basename(name));

@@ -51,8 +51,9 @@ export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<
 }
 
 /**
- * Reads the metadata (facts) of a store that is not open, by name, without changing its data. For a log that cannot be
- * read, the result is empty, and opening the log then reports why. With LMDB, it rejects if the files cannot be opened.
+ * Reads the metadata (facts) of a store that is not open, by name, without changing its data. So a node can check
+ * whether it may start before it recovers or migrates anything. For a log that cannot be read, the result is empty, and
+ * opening the log then reports why. With LMDB, it rejects if the files cannot be opened.
  */
 export async function readMeta(
   engine: Engine,

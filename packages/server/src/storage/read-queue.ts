@@ -21,8 +21,9 @@ export class ReadQueue {
   #last: WaitingRead | undefined;
 
   /**
-   * Calls `start` when a read of `bytes` fits into the limit. Reads start in the order of their arrival, and one that
-   * is larger than the limit runs alone. Each must call {@link leave} when it has ended.
+   * Calls `start` when a read of `bytes` fits into `READING_BYTES_MAX`, which limits the memory for the buffers of
+   * running reads. Reads start in the order of their arrival, and one that is larger than the limit runs alone. Each
+   * must call {@link leave} when it has ended.
    */
   enter(bytes: number, start: () => void): void {
     const read: WaitingRead = { bytes, start, next: undefined };

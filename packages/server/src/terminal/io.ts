@@ -25,8 +25,8 @@ export interface Io {
   /** The name of the user who runs the process; undefined if the system has none. */
   readonly user?: string | undefined;
   /**
-   * The raw bytes of the command's arguments, before they were decoded as UTF-8. Undefined if the system does not
-   * provide them.
+   * The raw bytes of the command's arguments, so that an argument that is not valid UTF-8 can be refused: decoding has
+   * silently replaced its invalid bytes. Undefined if the system does not provide them.
    */
   argumentBytes?(): readonly Buffer[] | undefined;
   /**

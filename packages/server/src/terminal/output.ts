@@ -12,7 +12,10 @@ export function coloursFor(stream: OutputStream, env: Io["env"]): Colours {
   return pc.createColors(wantsColour(stream, env));
 }
 
-/** The text with control characters written out, such as `\u001b` for ESC and `\n` for a line feed. */
+/**
+ * The text with control characters written out, such as `\u001b` for ESC and `\n` for a line feed, so that printing it
+ * cannot manipulate the user's terminal.
+ */
 export function printable(text: string): string {
   return text.replace(UNPRINTABLE, (character) => {
     if (character === "\n") return "\\n";
@@ -21,7 +24,10 @@ export function printable(text: string): string {
   });
 }
 
-/** Like {@link printable} for a text of several lines: its line breaks and tabs stay. */
+/**
+ * Like {@link printable}, this writes out the control characters that could manipulate a terminal. It is for a text of
+ * several lines, whose line breaks and tabs stay.
+ */
 export function printableLines(text: string): string {
   return text.replace(/[^\r\n\t]+|\r(?!\n)/g, printable);
 }

@@ -25,8 +25,8 @@ const SHORT_BYTES = 4 * 1024;
 const PART_CHARS = 16;
 
 /**
- * Yields the same text as `JSON.stringify` does for plain data, in pieces. A `RawJson` inside the data is inserted as
- * it is.
+ * Yields the same text as `JSON.stringify` does for plain data, but in pieces, so that a large response need not be
+ * built in one step that blocks the event loop. A `RawJson` inside the data is inserted as it is.
  */
 export function* jsonPieces(root: unknown): Pieces {
   // An explicit stack is used, because nested generators would pass each piece up through all levels.
@@ -56,8 +56,9 @@ function* partsOf(value: unknown): Generator<string | Uint8Array | { readonly pa
 }
 
 /**
- * Subtracts an estimate of the value's length in JSON from `room`, in characters. It stops as soon as the result is 0
- * or less, so that a large value is not traversed whole. A `RawJson` uses up all the room, whatever its size.
+ * Finds out whether a value is small enough for one call of `JSON.stringify`, by subtracting an estimate of its length
+ * in JSON from `room`, in characters. It stops as soon as the result is 0 or less, so that a large value is not
+ * traversed whole. A `RawJson` uses up all the room, because `JSON.stringify` cannot insert it as it is.
  */
 function roomAfter(value: unknown, room: number): number {
   if (value instanceof RawJson) return 0;

@@ -15,8 +15,9 @@ const NODE_BYTES = 96 * 1024 * 1024;
 
 /**
  * The resident memory of this process or of one of its worker processes, in bytes. This process's mapped files count
- * only up to `FILES_KIB_MAX`. A worker's mapped files do not count, because they are the pages of Node.js that it
- * shares with its node. Undefined if the system has no `/proc`, or the process has ended.
+ * only up to `FILES_KIB_MAX`, because the rest is taken to be LMDB's pages, which the system can drop. A worker's
+ * mapped files do not count, because they are the pages of Node.js that it shares with its node. Undefined if the
+ * system has no `/proc`, or the process has ended.
  */
 export function residentBytesOf(pid: number | "self"): number | undefined {
   try {

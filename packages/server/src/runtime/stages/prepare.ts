@@ -15,7 +15,7 @@ export interface Startup {
   readonly config: RunConfig;
   readonly shutdown: Shutdown;
   readonly log: Log;
-  /** The recent slow requests, collected from the lines that pass through `log`. */
+  /** The recent slow requests for `GET /v1/slow-requests`, collected from the lines that pass through `log`. */
   readonly slowRequests: SlowRequests;
   readonly faults: Faults;
   readonly memory: MemoryPlan;

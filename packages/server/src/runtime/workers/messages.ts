@@ -1,7 +1,10 @@
 /** The messages between a node and its worker process. */
 import type { Outcome } from "@kvorum/core";
 
-/** The only argument of a worker process. */
+/**
+ * The only argument of a worker process. In the single-file build, it tells that file to run as a worker, and not as
+ * the command line.
+ */
 export const WORKER_ARGUMENT = "--kvorum-worker";
 
 export interface Order {

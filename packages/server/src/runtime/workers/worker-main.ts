@@ -12,7 +12,8 @@ const report = (message: Report): void => void process.send?.(message, () => {})
 
 /**
  * Restores the `VersionVector` instances in an input, because IPC keeps their fields but not their class. Recognizing
- * them by a field's name is safe, since an input has no objects whose field names come from clients.
+ * them by a field's name is safe, since clients' values are not passed as objects, and the field names that users
+ * choose for merge rules are JSON Pointers.
  */
 function revived(input: unknown): unknown {
   if (typeof input !== "object" || input === null || input instanceof Uint8Array) return input;

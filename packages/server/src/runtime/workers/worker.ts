@@ -52,8 +52,8 @@ const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 export interface Workers {
   readonly offload: Offload;
   /**
-   * The resident memory of the worker processes after their last computation, plus an estimate for the inputs that are
-   * queued, in bytes.
+   * The workers' share in the node's memory report, in bytes: the resident memory of their processes after their last
+   * computation, plus an estimate for the inputs that are queued.
    */
   memoryBytes(): number;
   /**
@@ -62,7 +62,10 @@ export interface Workers {
   residentBytes(): number;
   /** Ends the worker processes that have no work, to free their memory. */
   endIdle(): void;
-  /** Ends the processes, and fails all computations that are running or queued. Later work starts a new process. */
+  /**
+   * Ends the processes, and fails all computations that are running or queued, as the last resort when the node is
+   * about to run out of memory. Later work starts a new process.
+   */
   endAll(): void;
   close(): void;
 }

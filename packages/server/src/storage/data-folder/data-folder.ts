@@ -41,10 +41,10 @@ export interface DataFolder {
 }
 
 /**
- * Opens and locks the folder, and creates it if it does not exist. Rejects with a {@link DataFolderError} if another
- * process uses the folder, if it has other files but no FORMAT file, if this release cannot read its format, if it was
- * created for another engine, or if this process may not write to it. The data in an existing folder is not changed in
- * these cases.
+ * Opens and locks the folder, and creates it if it does not exist. Rejects with a {@link DataFolderError} if the folder
+ * cannot be used: for example, if another process uses it, if it has other files but no FORMAT file, if this release
+ * cannot read its format, if it was created for another engine, or if this process may not write to it. The data in an
+ * existing folder is not changed in these cases.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<DataFolder> {
   refuseWindows();

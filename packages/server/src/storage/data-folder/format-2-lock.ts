@@ -15,7 +15,10 @@ const LOCK_FILE = /^LOCK\.(?:\d+|tmp-[0-9a-f]+)$/;
  */
 const holder = z.object({ pid: z.int().min(1), started: z.string() });
 
-/** Rejects with a {@link DataFolderError} if a process of the release that wrote format 2 is using the folder. */
+/**
+ * Rejects with a {@link DataFolderError} if a process of the release that wrote format 2 is using the folder. That
+ * release takes no kernel lock, so holding ours does not rule it out.
+ */
 export async function refuseFormat2Holder(folder: string): Promise<void> {
   for (const path of await lockFiles(folder)) {
     const found = await readFile(path, "utf8")

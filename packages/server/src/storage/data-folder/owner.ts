@@ -28,8 +28,9 @@ export function ownerFor(folder: string): Owner | undefined {
 }
 
 /**
- * The owner of `path`, if this process runs as root and the path belongs to another user. Otherwise undefined, and also
- * for a shared folder with the sticky bit, such as /tmp.
+ * The owner of `path`, if this process runs as root and the path belongs to another user. Root gives the files that it
+ * creates there to that user, who could not open them otherwise. Undefined in all other cases, and also for a shared
+ * folder with the sticky bit, such as /tmp.
  */
 export function otherOwnerOf(path: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined;

@@ -43,8 +43,9 @@ export async function openMigrated(
   if (isConverted) await refuseFormat2Holder(path);
   const opened = await openStorage(storagePath, primitives, log);
   try {
-    // `noteUpgrade` records since when concurrent edits of a value expire together. It is skipped for folders of a
-    // release after 0.4, which may already have that record, and its time must not be overwritten.
+    // Up to release 0.3, each concurrent edit of a value expired on its own, and now they all last until the latest
+    // expiry. `noteUpgrade` records when that rule began here, so that edits that had expired before do not come back.
+    // It is skipped for folders of a release after 0.4, which may already have that time, and must keep it.
     const isNoted = format > FORMAT_OF_RELEASE_04 || (await noteUpgrade(opened, format, primitives));
     const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
     // If `noteUpgrade` could not write, as on a full disk, or `convert` could not read some records, the node starts
