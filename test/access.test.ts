@@ -12,8 +12,8 @@ import { connect as dial, type SecureContextOptions } from "node:tls";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { connect, json, text, type ConnectOptions, type Kvorum, type TlsOptions } from "@kvorum/client";
 import { PROTOCOL_VERSION } from "@kvorum/core";
-import { describe, expect, it } from "vitest";
-import { useCluster, type ClusterView } from "./support/cluster.js";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { Cluster, useCluster, type ClusterView } from "./support/cluster.js";
 import { Http, jsonOf, kv, type Reply } from "./support/http.js";
 import { freePort } from "./support/node.js";
 import { kvorum, type Ended } from "./support/program.js";
@@ -487,4 +487,16 @@ it("the secrets of a data folder can only be read by its user, and are in no bac
   const { status, body } = await cluster().node(0).http.get("/v1/backup");
   expect(status).toBe(200);
   expect([body.includes(Buffer.from(key.trim(), "hex")), body.includes(admin())]).toEqual([false, false]);
+});
+
+it("I162: a join token counts as authentication only in a cluster that requires tokens", async () => {
+  const flags = ["--join-token", COMMON, "--http-hosts", "db.example"];
+  const own = await Cluster.start({ count: 0, flags });
+  onTestFinished(() => own.destroy());
+  const first = await own.plan("n1");
+  expect(await kvorum(first.args)).toMatchObject({ code: 2, stderr: expect.stringContaining("with --auth") });
+  await first.start({ flags: [...flags, "--auth"] });
+  const second = await own.plan("n2");
+  await second.start();
+  expect((await new Http("127.0.0.1", second.http.port).get(kv("b", "k"))).status).toBe(401);
 });

@@ -1,4 +1,5 @@
 /** The stage that sets up access control, before any API is served. */
+import { refuseExposure } from "../../config/exposure.js";
 import { requireTokens, revokeRestored } from "../first-tokens.js";
 import type { Adapters } from "./adapters.js";
 import type { Core } from "./core.js";
@@ -25,4 +26,7 @@ export async function setUpTokens(
   } else if (config.newAdminToken) {
     log("warn", "--new-admin-token is ignored: this cluster does not require tokens; --auth turns them on");
   }
+  // The check of the settings has taken a join token as proof that the cluster requires tokens. But the node may have
+  // bootstrapped a cluster of its own, or have joined one that ignores the token.
+  if (!access.isRequired) refuseExposure({ ...config, joinToken: undefined });
 }
