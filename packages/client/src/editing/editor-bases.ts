@@ -343,8 +343,9 @@ export class EditorBases<T> {
 }
 
 /**
- * The state that the user's further changes start from, once the given save has been stored. `base` is that state
- * before the save. `context` and `read` are the causal context and the key's state from the save's response.
+ * Returns the state that the user's further changes start from after the given save. `base` is that state before the
+ * save. `context` and `read` are the causal context and the key's state from the save's response. If the next save is
+ * sent before that response, because the page is about to unload, they are those that the given save was based on.
  */
 export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
   const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));

@@ -73,7 +73,10 @@ export class Editor<T> {
     return this.#driver.draft.state.value;
   }
 
-  /** The document as it was last read. To resolve its conflicts (`questions`), pass its `context` to `decide`. */
+  /**
+   * The newest stored state of the document that could be decoded, without this editor's unsaved changes. To resolve
+   * its conflicts (`questions`), call the bucket's `decide` with this document's `context`.
+   */
   get stored(): Document<T> | undefined {
     return this.#driver.draft.latest?.stored;
   }

@@ -12,7 +12,10 @@ import { sharedApi } from "../api/embedded/shared-api.js";
 import { runNode } from "./run-node.js";
 import type { NodeInProcess } from "./running-node.js";
 
-/** The settings of the node and the defaults of its buckets. */
+/**
+ * The options of `open`: the node's settings, and the defaults for the calls of the client that it returns (`timeout`,
+ * `hedge` and `resolve`).
+ */
 export interface OpenOptions extends NodeOptions, ClientDefaults {
   /**
    * Limits the program to the permissions of this token. Without it, the program may do everything with its own node.

@@ -117,8 +117,9 @@ async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed,
 }
 
 /**
- * Returns the patch with all increments changed to 0, and with no elements to add or remove. It still creates the same
- * fields, but can be applied before the real patch without counting twice.
+ * Returns the patch with all increments changed to 0, and with no elements to add or remove. `readableStart` applies it
+ * to a value that lacks required fields which only the patch creates, so that the schema accepts that value and it can
+ * be stored. The real patch is sent afterwards, so its increments must not be counted here too.
  */
 function withoutCounting(patch: PatchBody): PatchBody {
   const parsed = parsePatch(patch.type, textOf(patch.bytes));

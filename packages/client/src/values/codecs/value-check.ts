@@ -71,8 +71,9 @@ export function refuseChange(format: Format, value: unknown, read: ReadNumbers |
 }
 
 /**
- * Builds the error message for a part that the format would change, given the part's path. It is a function so that no
- * path has to be built for the parts that are fine.
+ * Builds the error message for a part of a value that encoding as JSON or MessagePack would silently change, such as a
+ * Map that becomes `{}`. `place` is the part's path in the value. It is a function so that no path has to be built for
+ * the parts that are fine.
  */
 type Change = (place: string) => string;
 

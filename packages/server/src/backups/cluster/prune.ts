@@ -40,10 +40,11 @@ export function prunes(retention: Retention): boolean {
 }
 
 /**
- * Whether any retention rule keeps the backup that began at `at`, in milliseconds since the epoch. `newer` has the times
- * of the newer backups that are kept, and whose rating in coverage.ts is at least as good. `keep` keeps this backup if
- * there are fewer of those than its count. `keepHourly` and `keepDaily` keep it if those fall in fewer hours or days
- * than the rule's count, and none falls in this backup's.
+ * Whether any retention rule keeps the backup that began at `at`, in milliseconds since the epoch. `newer` has the
+ * times of the newer backups that are kept and are at least as complete (`State` in coverage.ts), so that an incomplete
+ * backup never displaces a complete one. `keep` keeps this backup if there are fewer of those than its count.
+ * `keepHourly` and `keepDaily` keep it if those fall in fewer hours or days than the rule's count, and none falls in
+ * this backup's.
  */
 function isKept(at: number, newer: readonly number[], retention: Retention): boolean {
   return rules.some((rule) => {

@@ -97,8 +97,9 @@ function configOf(
     handoffInterval: "200ms",
   });
   // A hint for a member that the backup lacks goes to another owner only after `messageLifeMs`, the longest time for
-  // which a message is assumed to be in flight. A short time is safe here, because no client writes and no tombstones
-  // are collected.
+  // which a message is assumed to be in flight. That wait keeps a running write from counting two copies on one disk,
+  // and a late message from bringing back a deleted value. A short time is safe here, because no client writes and no
+  // tombstones are collected.
   return { ...config, messageLifeMs: 1_000, reapIntervalMs: 24 * 3_600_000 };
 }
 

@@ -104,8 +104,9 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
 }
 
 /**
- * Brings a merged or resolved item into the canonical form in which it must be stored: sets are sorted, and an
- * attribute that has become empty, such as a set without members, is removed. Throws if the bytes are not a valid item.
+ * Brings a merged or resolved item into the canonical form in which it must be stored: sets are sorted, and sets
+ * without members and values without a type (`{}`) are removed. Empty strings, lists and maps stay. Throws if the bytes
+ * are not a valid item.
  */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
   return encodeItem(readItem(withoutEmptied(decodeItem(bytes)), UNLIMITED));
