@@ -17,7 +17,7 @@ const FLOOD_FACTOR = 3;
 const CALLS_OF_A_KEY = 4;
 
 export function runBurst(seed: number, options: SlowOptions): Promise<RunSummary> {
-  const stage = new Stage(seed, { nodes: 3, ...options }, { partitions: 64 });
+  const stage = new Stage(seed, { ...options, nodes: options.nodes ?? 3 }, { partitions: 64 });
   const { world, counts, violations } = stage;
   const entrance = entrances[seed % entrances.length] ?? "tcp";
   return stage.play(async () => {

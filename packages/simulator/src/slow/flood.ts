@@ -53,7 +53,7 @@ interface Ended {
 }
 
 export function runFlood(seed: number, options: SlowOptions): Promise<RunSummary> {
-  const stage = new Stage(seed, { nodes: 3, ...options }, { partitions: PARTITIONS });
+  const stage = new Stage(seed, { ...options, nodes: options.nodes ?? 3 }, { partitions: PARTITIONS });
   const { world, counts, rng, violations } = stage;
   const [sender, connect] = Object.entries(senders)[seed % Object.keys(senders).length] as [
     string,
