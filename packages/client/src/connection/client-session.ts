@@ -37,6 +37,9 @@ import { KeepAlive } from "../base/waits/keep-alive.js";
 import { now, realNow } from "../base/waits/time.js";
 import type { CallRequest, Asked } from "./call-request.js";
 
+/** The requests that ask all partitions for a page. */
+const LISTS: ReadonlySet<Message["kind"]> = new Set(["client-list", "client-entries", "client-conflicts"]);
+
 export interface ClientOptions {
   /**
    * The client's name. It is sent to the members in the handshake, and stored with each version that the client writes.
@@ -267,13 +270,13 @@ export class ClientSession implements Dispatcher {
   }
 
   next(
-    { partition, writtenKey, isForProposer, isOfDocument }: CallRequest<unknown>,
+    { message, partition, writtenKey, isForProposer, isOfDocument }: CallRequest<unknown>,
     tried: readonly Member[],
   ): Member | undefined {
     const router = this.#router;
     const { hasUrls } = this.dialer;
     const favourite = writtenKey === undefined ? undefined : this.#writes.memberOf(writtenKey);
-    if (hasUrls) return router.chooseUrl(tried, favourite);
+    if (hasUrls) return LISTS.has(message.kind) ? router.chooseUrlForList(tried) : router.chooseUrl(tried, favourite);
     if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
     // While this client has plain puts or deletes pending, reads choose their owner as those writes do, by the
     // preference list. The owner that coordinates a key's writes is the best to read from, because the others are often

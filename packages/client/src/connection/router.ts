@@ -34,6 +34,8 @@ const SHARED_LOAD_MAX = 32;
  * spreading them evenly. A member that works without pauses needs less time for each read (`chooseReader`).
  */
 const BUSY_MESSAGES = 64;
+/** A client with URLs sends a list to another one if this many requests are pending at its usual one. */
+const LISTS_LOAD_MAX = 8;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
@@ -148,6 +150,17 @@ export class Router {
     for (const member of this.#anyone) if (!tried.includes(member) && isBetterUrl(member, best)) best = member;
     if (best?.ready === false) for (const member of this.#anyone) member.prepare();
     return best;
+  }
+
+  /**
+   * Like {@link chooseUrl}, but for a page of a list that covers all partitions. A node collects only a few of those at
+   * once. So while the usual URL is busy, this takes the connected one with the fewest pending requests.
+   */
+  chooseUrlForList(tried: readonly Member[]): Member | undefined {
+    const usual = this.chooseUrl(tried);
+    if (usual === undefined || usual.pending < LISTS_LOAD_MAX) return usual;
+    for (const member of this.#anyone) member.prepare();
+    return pick(this.#anyone, tried, "ready") ?? usual;
   }
 
   get members(): readonly Member[] {
