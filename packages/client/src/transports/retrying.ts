@@ -244,9 +244,11 @@ export class RetryingTransport extends TransportAround {
       if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
       // While the program makes calls faster than the cluster responds (a flood), a retry would take the place of a
       // fresh call. So retry only if giving up would waste work: if the request continues a call or is part of a bulk
-      // call, or is a write that may have taken effect.
-      const hasWorkToLose = mayHaveArrived || options.isNextStep === true || options.bulk !== undefined;
-      if (!hasWorkToLose && call.window.isFlooded) throw said(error, false, call);
+      // call, or is a write that may have taken effect. Such a write gives up too while hundreds of them delay each
+      // other, because their retries would keep the cluster busy until all have timed out.
+      const isPartOfMore = options.isNextStep === true || options.bulk !== undefined;
+      const givesWay = mayHaveArrived ? call.window.isCongested : call.window.isFlooded;
+      if (givesWay && !isPartOfMore) throw said(error, mayHaveArrived, call);
       if (options.trace !== undefined) options.trace.retries++;
       try {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });

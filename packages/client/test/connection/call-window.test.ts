@@ -152,3 +152,14 @@ test("I2501: the calls that queue up during an outage are not shed", async () =>
   const calls = await cluster.arrive(120, 7);
   expect(await countWithin(5_000, calls)).toBe(calls.length);
 });
+
+test.each([500, 700, 900])("I2501: a burst is not shed if a second one follows after %i ms", async (pauseMs) => {
+  const cluster = modelCluster();
+  const worker = async (): Promise<number> =>
+    Math.max(await cluster.call(), await cluster.call(), await cluster.call());
+  const first = Array.from({ length: 250 }, worker);
+  await vi.advanceTimersByTimeAsync(pauseMs);
+  const workers = [...first, ...Array.from({ length: 250 }, worker)];
+  cluster.delayMs = 400;
+  expect(await countWithin(Number.MAX_VALUE, workers)).toBe(workers.length);
+});

@@ -4,11 +4,12 @@
  * ends in a short time (Little's law). If that lowers the rate of responses, the requests were waiting for a disk or a
  * long line and not for each other, and the limit rises again.
  */
-import type { FloodWatch } from "./flood-watch.js";
 
 const SAMPLE_MS = 500;
 /** The time for which a request should be in flight. */
 const IN_FLIGHT_MS = 250;
+/** The limit rises no further than to this time. Later responses would be of little use, and would cause retries. */
+const IN_FLIGHT_MAX_MS = 500;
 const LIMIT_MIN = 16;
 /** The limit rises while the rate of responses is below this share of the rate that a higher limit has reached. */
 const RATE_SHARE = 0.75;
@@ -21,16 +22,18 @@ export class FloodLimit {
   #inFlightMs = IN_FLIGHT_MS;
   /** The responses per millisecond that the cluster has shown it can give. */
   #capacity = 0;
+  /** The recent responses per millisecond. It is smoothed, because responses come in batches. */
+  #rate = 0;
   #served = 0;
   /** Whether the rate of the current sample may be low because too many requests were in flight, and not too few. */
   #isCongested = false;
-  /** Undefined while there is no flood. */
+  /** Undefined while the limit does not apply. */
   #sampledAtMs: number | undefined;
 
-  /** `usual` is the limit while `watch` sees no flood. */
+  /** `usual` is the limit while `applies` returns false. */
   constructor(
     readonly usual: number,
-    private readonly watch: FloodWatch,
+    private readonly applies: (nowMs: number) => boolean,
   ) {
     this.#limit = usual;
   }
@@ -39,14 +42,18 @@ export class FloodLimit {
     return this.#limit;
   }
 
-  /** Whether {@link ended} has last seen a flood. */
+  /** Whether {@link ended} has last found that the limit applies. */
   get isActive(): boolean {
     return this.#sampledAtMs !== undefined;
   }
 
+  isFarExceededBy(running: number): boolean {
+    return running > 2 * this.#limit;
+  }
+
   /** Call this when a request has ended, and `running` others remain. `hasFailed` means for lack of time or room. */
   ended(nowMs: number, running: number, hasFailed: boolean): void {
-    if (!this.watch.isFlooded(nowMs)) {
+    if (!this.applies(nowMs)) {
       this.#limit = this.usual;
       this.#inFlightMs = IN_FLIGHT_MS;
       this.#served = 0;
@@ -54,7 +61,7 @@ export class FloodLimit {
       return;
     }
     if (!hasFailed) this.#served++;
-    this.#isCongested ||= hasFailed || running > 2 * this.#limit;
+    this.#isCongested ||= hasFailed || this.isFarExceededBy(running);
     const sampleMs = nowMs - (this.#sampledAtMs ??= nowMs);
     if (sampleMs < SAMPLE_MS) return;
     this.#adjust(this.#served / sampleMs);
@@ -64,10 +71,12 @@ export class FloodLimit {
   }
 
   #adjust(rate: number): void {
-    this.#capacity = this.#limit === this.usual ? rate : Math.max(this.#capacity, (this.#capacity + rate) / 2);
-    const wanted = this.#isCongested ? 0 : (RATE_SHARE * this.#capacity) / rate;
+    const isLowered = this.#limit < this.usual;
+    this.#rate = isLowered ? (this.#rate + rate) / 2 : rate;
+    this.#capacity = isLowered ? Math.max(this.#capacity, this.#rate) : rate;
+    const wanted = this.#isCongested ? 0 : (RATE_SHARE * this.#capacity) / this.#rate;
     const factor = Math.min(RISE_MAX, Math.max(FALL_MAX, wanted));
-    this.#inFlightMs = Math.max(IN_FLIGHT_MS, this.#inFlightMs * factor);
+    this.#inFlightMs = Math.min(IN_FLIGHT_MAX_MS, Math.max(IN_FLIGHT_MS, this.#inFlightMs * factor));
     this.#limit = Math.min(this.usual, Math.max(LIMIT_MIN, Math.ceil(this.#capacity * this.#inFlightMs)));
   }
 }

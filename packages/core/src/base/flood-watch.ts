@@ -18,12 +18,15 @@ const RISE_SHARE = 1 / 4;
 const RISE_MIN = 4;
 /** A burst causes one or two rises, and a flood at least this many. */
 const RISES = 4;
+/** After this many rises, a flood is *suspected*, until the queue stops growing, or has not risen for `SUSPECTED_MS`. */
+const RISES_SUSPECTED = 2;
+const SUSPECTED_MS = 1_500;
 /** A flood begins only when a request has waited for this share of its timeout. */
 const ONSET_SHARE = 1 / 4;
 /** During a flood, a request may wait for this share of its timeout, but at least for what that is by default. */
 const WAIT_SHARE = 1 / 50;
 const WAIT_MIN_MS = 100;
-/** A flood has ended when no request was shed for this long. */
+/** By default, a flood has ended when no request was shed for this long. */
 const CALM_MS = 1_000;
 
 export class FloodWatch {
@@ -32,14 +35,23 @@ export class FloodWatch {
    * count, because otherwise their timeouts would hide the growth.
    */
   #growth = 0;
+  #heldBack = 0;
   #served = 0;
   #sampledAtMs = 0;
   #rises = 0;
   #isGrowing = false;
   #shedAtMs = -Infinity;
+  #suspectedAtMs = -Infinity;
+
+  constructor(private readonly calmMs: number = CALM_MS) {}
 
   isFlooded(nowMs: number): boolean {
-    return nowMs - this.#shedAtMs < CALM_MS;
+    return nowMs - this.#shedAtMs < this.calmMs;
+  }
+
+  /** Whether there is a flood, or the queue grows as at the start of one. That is too little to refuse a request. */
+  isSuspected(nowMs: number): boolean {
+    return this.isFlooded(nowMs) || nowMs - this.#suspectedAtMs < SUSPECTED_MS;
   }
 
   /** Call this when a request joins the queue. `isFirst` says that the queue was empty. */
@@ -57,6 +69,15 @@ export class FloodWatch {
   /** Call this when a request that has left the queue has failed for lack of time or room, so was not served after all. */
   failed(): void {
     this.#growth++;
+  }
+
+  /**
+   * Says how many requests wait only because the limit on requests in flight was lowered. They are no growth, or the
+   * suspicion of a flood would confirm itself.
+   */
+  holdsBack(count: number): void {
+    this.#growth -= count - this.#heldBack;
+    this.#heldBack = count;
   }
 
   /** Whether the queue must refuse its oldest request. Ask this whenever the queue might move. */
@@ -89,10 +110,14 @@ export class FloodWatch {
   }
 
   #sample(nowMs: number): void {
-    // A queue that stands still waits for the end of an outage, after which it may well drain in time.
-    const isRise = this.#served > 0 && this.#growth >= Math.max(RISE_MIN, this.#served * RISE_SHARE);
+    // A queue that stands still waits for the end of an outage, after which it may well drain in time. But under
+    // suspicion, it may stand still only because fewer requests are allowed in flight.
+    const isMoving = this.#served > 0 || this.isSuspected(nowMs);
+    const isRise = isMoving && this.#growth >= Math.max(RISE_MIN, this.#served * RISE_SHARE);
+    if (this.#growth < RISE_MIN) this.#suspectedAtMs = -Infinity;
     if (isRise) this.#growth = 0;
     this.#isGrowing = isRise && ++this.#rises >= RISES;
+    if (isRise && this.#rises >= RISES_SUSPECTED) this.#suspectedAtMs = nowMs;
     this.#served = 0;
     this.#sampledAtMs = nowMs;
   }

@@ -26,6 +26,10 @@ it.each([
   // Three clients send bulk reads, and ranges. In the second, no response comes for seconds.
   ["flood", 4],
   ["flood", 9],
+  // One URL cannot serve the lists alone.
+  ["flood", 11],
+  // Three clients send consistent puts, which time out if their windows stay full.
+  ["flood", 14],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],

@@ -5,9 +5,9 @@
  * A *next step* is a request that continues a call which has already begun, such as the write of an update. Next steps
  * go ahead of new calls, so a call waits behind new calls only once, and what it has read stays fresh.
  *
- * While new calls keep arriving faster than the cluster responds, the oldest of them are rejected unsent (*shed*), and
- * fewer requests are in flight (decision 115). A next step can time out in the queue, but is never shed, because that
- * would waste the work of the steps before it.
+ * While new calls keep arriving faster than the cluster responds, the oldest of them are rejected unsent (*shed*). Fewer
+ * requests are in flight as soon as that is suspected (decision 115). A next step can time out in the queue, but is
+ * never shed, because that would waste the work of the steps before it.
  */
 import { FloodLimit, FloodWatch } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
@@ -109,11 +109,16 @@ export class CallWindow {
   readonly #flood: FloodLimit;
 
   constructor(readonly callsMax: number) {
-    this.#flood = new FloodLimit(callsMax, this.#watch);
+    this.#flood = new FloodLimit(callsMax, (nowMs) => this.#watch.isSuspected(nowMs));
   }
 
   get isFlooded(): boolean {
     return this.#watch.isFlooded(now());
+  }
+
+  /** Whether there is a flood, and far more requests are in flight than its limit allows. */
+  get isCongested(): boolean {
+    return this.isFlooded && this.#flood.isFarExceededBy(this.#running - this.#uncounted);
   }
 
   /**
@@ -144,8 +149,10 @@ export class CallWindow {
     const lateMs = Math.min(LATE_MAX_MS, queueMs * LATE_SHARE);
     // While calls arrive faster than the cluster responds (a flood), reject the queued calls that have waited too long.
     // `leave` does that too, but only when a request ends. A flood counts as over after a second without such a
-    // rejection, so without this line the flood would seem to end whenever no response comes for that long.
-    if (this.#watch.isFlooded(sinceMs)) this.#admitNewCalls(sinceMs);
+    // rejection, so without this line the flood would seem to end whenever no response comes for that long. A flood
+    // that is only suspected must be confirmed without responses too.
+    if (this.#watch.isSuspected(sinceMs)) this.#admitNewCalls(sinceMs);
+    this.#countHeldBack();
     if (!isNextStep) this.#watch.arrived(sinceMs, queue.first === undefined);
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
@@ -191,6 +198,11 @@ export class CallWindow {
     this.#flood.ended(nowMs, this.#running, hasFailed);
     this.#admitNextSteps();
     this.#admitNewCalls(nowMs);
+    this.#countHeldBack();
+  }
+
+  #countHeldBack(): void {
+    this.#watch.holdsBack(Math.max(0, this.callsMax - this.#running));
   }
 
   #admitNewCalls(nowMs: number): void {

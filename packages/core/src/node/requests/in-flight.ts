@@ -33,9 +33,15 @@ const RISE = 16;
 const FALL = 0.7;
 /**
  * Unfinished requests are a sign of a flood only for this long after a late timer. A node with spare CPU time may have
- * many that wait for members which are down, and they must not crowd out the others.
+ * many that wait for members which are down, and they must not crowd out the others. But a flooded node also has
+ * moments to spare, in which its requests wait for other flooded nodes.
  */
-const BUSY_MS = 500;
+const BUSY_MS = 2_000;
+/**
+ * A flood has ended when no request was refused for this long. A flooded node can take over a second for one turn of its
+ * event loop, in which it refuses nothing.
+ */
+const CALM_MS = 3_000;
 
 /** A client's request that waits to start, because the node is at its limit on concurrent requests. */
 interface Waiting {
@@ -58,7 +64,9 @@ export class InFlight {
   #lateChecks = 0;
   #isChecking = false;
   #lateAtMs = -Infinity;
-  readonly #watch = new FloodWatch();
+  /** How many checks were late since the node has become busy, in a row or not. */
+  #busyChecks = 0;
+  readonly #watch = new FloodWatch(CALM_MS);
   /** The least that the limit may fall to. */
   readonly #floor: FloodLimit;
 
@@ -72,7 +80,7 @@ export class InFlight {
     private readonly onIdle?: () => void,
   ) {
     this.#limit = Math.min(limits.requestsInFlightMin, max);
-    this.#floor = new FloodLimit(this.#limit, this.#watch);
+    this.#floor = new FloodLimit(this.#limit, (nowMs) => this.#watch.isFlooded(nowMs));
   }
 
   /** How many requests may be in flight now. */
@@ -129,6 +137,11 @@ export class InFlight {
     return this.#lateAtMs > -Infinity || this.#floor.isActive;
   }
 
+  /** Whether several checks were late, the last of them within {@link BUSY_MS}. */
+  get #isBusy(): boolean {
+    return this.#lateAtMs > -Infinity && this.#busyChecks >= LATE_CHECKS;
+  }
+
   #ended(outcome: Outcome<unknown>): void {
     const nowMs = this.clock.monotonicMs();
     const hasTimedOut = !outcome.ok && outcome.failure.code === "quorum-not-met";
@@ -136,11 +149,11 @@ export class InFlight {
     const isOverloaded = this.#lateChecks >= LATE_CHECKS;
     // A node that works in vain would not let a burst complete either. And a flood lasts until its requests have drained.
     const isDraining = this.#floor.isActive && this.#count > this.#floor.limit;
-    if (isOverloaded && (hasTimedOut || isDraining)) this.#watch.confirm(nowMs);
+    if ((isOverloaded && hasTimedOut) || (this.#isBusy && isDraining)) this.#watch.confirm(nowMs);
     this.#floor.ended(nowMs, this.#count, hasTimedOut);
     // The next periodic check may be seconds late, so a flood's limit applies at once.
     const { limit, isActive } = this.#floor;
-    this.#limit = isOverloaded && isActive ? limit : Math.max(this.#limit, limit);
+    this.#limit = this.#isBusy && isActive ? limit : Math.max(this.#limit, limit);
   }
 
   #begin<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
@@ -197,7 +210,9 @@ export class InFlight {
   #check(isLate: boolean): void {
     this.#lateChecks = isLate ? this.#lateChecks + 1 : 0;
     this.#watchForFlood(isLate);
-    if (this.#lateChecks >= LATE_CHECKS) {
+    if (this.#isBusy && this.#floor.isActive) {
+      this.#limit = this.#floor.limit;
+    } else if (this.#lateChecks >= LATE_CHECKS) {
       this.#limit = Math.max(this.#floor.limit, Math.floor(Math.min(this.#limit, this.#count) * FALL));
     } else if (!isLate && this.#isShort) {
       this.#limit = Math.min(this.max, this.#limit + RISE);
@@ -207,12 +222,16 @@ export class InFlight {
 
   #watchForFlood(isLate: boolean): void {
     const nowMs = this.clock.monotonicMs();
-    if (!isLate) {
-      if (nowMs - this.#lateAtMs > BUSY_MS) this.#lateAtMs = -Infinity;
-      return;
+    if (isLate) {
+      if (this.#lateAtMs === -Infinity) {
+        this.#watch.arrived(nowMs, true);
+        this.#busyChecks = 0;
+      }
+      this.#lateAtMs = nowMs;
+      this.#busyChecks++;
+    } else if (nowMs - this.#lateAtMs > BUSY_MS) {
+      this.#lateAtMs = -Infinity;
     }
-    if (this.#lateAtMs === -Infinity) this.#watch.arrived(nowMs, true);
-    this.#lateAtMs = nowMs;
-    if (this.#watch.isGrowing(nowMs)) this.#watch.confirm(nowMs);
+    if (this.#lateAtMs > -Infinity && this.#watch.isGrowing(nowMs) && this.#isBusy) this.#watch.confirm(nowMs);
   }
 }

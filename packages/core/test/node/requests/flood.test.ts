@@ -35,9 +35,15 @@ function busyProcess(): { timeline: Timeline; clock: Clock; work: (done: () => v
   return { timeline, clock, work };
 }
 
-const queues: Record<string, (clock: Clock) => Enter> = {
+const queues: Record<string, (clock: Clock, timeline: Timeline) => Enter> = {
   "of admission": (clock) => {
     const gate = new InFlight(limits.requestsInFlightMax, clock);
+    return (work, reply) => gate.enterInTurn(reply, (answer) => work(() => answer(ok(0))));
+  },
+  "of admission, at a node whose every third timer is on time,": (clock, timeline) => {
+    let timers = 0;
+    const after: Clock["after"] = (delayMs, run) => (++timers % 3 === 0 ? timeline : clock).after(delayMs, run);
+    const gate = new InFlight(limits.requestsInFlightMax, { ...clock, after });
     return (work, reply) => gate.enterInTurn(reply, (answer) => work(() => answer(ok(0))));
   },
   "of pages": (clock) => {
@@ -67,7 +73,7 @@ const queues: Record<string, (clock: Clock) => Enter> = {
 
 it.each(Object.entries(queues))("the queue %s serves fresh requests during a flood", (_, create) => {
   const { timeline, clock, work } = busyProcess();
-  const enter = create(clock);
+  const enter = create(clock, timeline);
   let fresh = 0;
   while (timeline.nowMs < 12_000) {
     const startMs = timeline.nowMs;
