@@ -6,6 +6,8 @@
  */
 
 const SAMPLE_MS = 500;
+/** A longer sample includes a time in which nothing was counted, so it shows no rate. */
+const GAP_MS = 3_000;
 /** The time for which a request should be in flight. */
 const IN_FLIGHT_MS = 250;
 /** The limit rises no further than to this time. Later responses would be of little use, and would cause retries. */
@@ -13,6 +15,8 @@ const IN_FLIGHT_MAX_MS = 500;
 const LIMIT_MIN = 16;
 /** The limit rises while the rate of responses is below this share of the rate that a higher limit has reached. */
 const RATE_SHARE = 0.75;
+/** If more requests than this share fail, the cluster can no longer give what it has given, and that is measured anew. */
+const FAILED_SHARE = 0.1;
 /** The factors by which the time in flight may change with one sample. */
 const FALL_MAX = 0.9;
 const RISE_MAX = 2;
@@ -23,12 +27,13 @@ export class FloodLimit {
   /** The responses per millisecond that the cluster has shown it can give. */
   #capacity = 0;
   /** The recent responses per millisecond. It is smoothed, because responses come in batches. */
-  #rate = 0;
+  #rate: number | undefined;
   #served = 0;
+  #failed = 0;
   /** Whether the rate of the current sample may be low because too many requests were in flight, and not too few. */
   #isCongested = false;
-  /** Undefined while the limit does not apply. */
-  #sampledAtMs: number | undefined;
+  #sampledAtMs = -Infinity;
+  #isActive = false;
 
   /** `usual` is the limit while `applies` returns false. */
   constructor(
@@ -44,7 +49,7 @@ export class FloodLimit {
 
   /** Whether {@link ended} has last found that the limit applies. */
   get isActive(): boolean {
-    return this.#sampledAtMs !== undefined;
+    return this.#isActive;
   }
 
   isFarExceededBy(running: number): boolean {
@@ -53,28 +58,34 @@ export class FloodLimit {
 
   /** Call this when a request has ended, and `running` others remain. `hasFailed` means for lack of time or room. */
   ended(nowMs: number, running: number, hasFailed: boolean): void {
-    if (!this.applies(nowMs)) {
+    if (hasFailed) this.#failed++;
+    else this.#served++;
+    this.#isCongested ||= hasFailed || this.isFarExceededBy(running);
+    const isDue = nowMs - this.#sampledAtMs >= SAMPLE_MS;
+    // The rate is measured before a flood too. Then the limit can fall at once, and does not rest on a rate that the
+    // flood has already ruined.
+    if (isDue) this.#measure(nowMs);
+    const wasActive = this.#isActive;
+    this.#isActive = this.applies(nowMs);
+    if (!this.#isActive) {
       this.#limit = this.usual;
       this.#inFlightMs = IN_FLIGHT_MS;
-      this.#served = 0;
-      this.#sampledAtMs = undefined;
-      return;
-    }
-    if (!hasFailed) this.#served++;
-    this.#isCongested ||= hasFailed || this.isFarExceededBy(running);
-    const sampleMs = nowMs - (this.#sampledAtMs ??= nowMs);
-    if (sampleMs < SAMPLE_MS) return;
-    this.#adjust(this.#served / sampleMs);
-    this.#served = 0;
-    this.#isCongested = false;
+    } else if (this.#rate !== undefined && (isDue || !wasActive)) this.#adjust(this.#rate);
+    if (isDue) this.#isCongested = false;
+  }
+
+  #measure(nowMs: number): void {
+    const sampleMs = nowMs - this.#sampledAtMs;
+    const rate = this.#served / sampleMs;
+    this.#rate = sampleMs > GAP_MS ? undefined : ((this.#rate ?? rate) + rate) / 2;
+    if (this.#failed > FAILED_SHARE * this.#served) this.#capacity = 0;
+    this.#served = this.#failed = 0;
     this.#sampledAtMs = nowMs;
   }
 
   #adjust(rate: number): void {
-    const isLowered = this.#limit < this.usual;
-    this.#rate = isLowered ? (this.#rate + rate) / 2 : rate;
-    this.#capacity = isLowered ? Math.max(this.#capacity, this.#rate) : rate;
-    const wanted = this.#isCongested ? 0 : (RATE_SHARE * this.#capacity) / this.#rate;
+    this.#capacity = this.#limit < this.usual ? Math.max(this.#capacity, rate) : rate;
+    const wanted = this.#isCongested ? 0 : (RATE_SHARE * this.#capacity) / rate;
     const factor = Math.min(RISE_MAX, Math.max(FALL_MAX, wanted));
     this.#inFlightMs = Math.min(IN_FLIGHT_MAX_MS, Math.max(IN_FLIGHT_MS, this.#inFlightMs * factor));
     this.#limit = Math.min(this.usual, Math.max(LIMIT_MIN, Math.ceil(this.#capacity * this.#inFlightMs)));
