@@ -330,8 +330,10 @@ export class Promptness {
   advance(stepMs: number, nowMs: number): void {
     if (this.#isUsed) this.usedAtMs = nowMs;
     this.#isUsed = false;
-    if (this.#ping !== undefined) this.#ping.waitedMs += Math.min(stepMs, nowMs - this.#ping.sentAtMs);
-    if (this.#unansweredMs !== undefined) this.#unansweredMs += stepMs;
+    // A ping that was sent since the last tick has waited for only a part of this step.
+    const pingStepMs = Math.min(stepMs, nowMs - (this.#ping?.sentAtMs ?? -Infinity));
+    if (this.#ping !== undefined) this.#ping.waitedMs += pingStepMs;
+    if (this.#unansweredMs !== undefined) this.#unansweredMs += this.#unansweredMs === 0 ? pingStepMs : stepMs;
     // A request's waiting time grows by a whole `TICK_MS` each time that the periodic timer calls this method. The
     // first call may come right after the request was sent, so allow more than one such step before the request is
     // overdue.

@@ -178,3 +178,15 @@ test("hedges are limited to a twentieth of the reads", () => {
   }
   expect(hedges).toBe(100);
 });
+
+test("a ping that is sent between two ticks of the timer also has 700 ms", () => {
+  const { timeline, first, peers } = watching(3);
+  peers[1]!.promptness.asked(1);
+  timeline.run(19);
+  first.delayMs = () => 60_000;
+  first.promptness.isChecked(timeline.nowMs);
+  timeline.run(699);
+  expect(first.promptness.isSilent).toBe(false);
+  timeline.run(21);
+  expect(first.promptness.isSilent).toBe(true);
+});
