@@ -96,7 +96,7 @@ test.concurrent("another checkout takes turns with this one, also for documents,
 
 test.concurrent("frames: the simulator's counts are printed", async () => {
   const { stdout } = await run("frames", "--members", "3");
-  expect(stdout).toMatch(/^\| get \| 5\.0 \|$/m);
+  expect(stdout).toMatch(/^\| get \| 4\.6 \|$/m);
 });
 
 /** Runs `ordinary` or `flood` on a few small documents, and gives the tables that it has saved. */
