@@ -63,6 +63,8 @@ it("other requests go on while a view and a merge wait for their worker", async 
   ]).toEqual([4_000, 4_000]);
   const { pid } = cluster().node(0);
   const workers = (readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? []).map(Number);
+  // A further version, because the node has kept the merge of the first two.
+  await http().put(kv("b", "wide"), fields(4_000, 3));
   let isAnswered = false;
   for (const worker of workers) process.kill(worker, "SIGSTOP");
   const again = asking().finally(() => (isAnswered = true));
