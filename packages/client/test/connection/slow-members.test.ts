@@ -113,8 +113,8 @@ test("a client leaves a URL that hangs just after a large response", async () =>
   const trace = { target: undefined, retries: 0, hedged: false };
   const reading = client.get("b", "k", { trace });
   await inbox.take("get");
-  const first = client.session.next({ partition: 0 } as never, [])!;
-  const other = client.session.next({ partition: 0 } as never, [first])!;
+  const first = client.session.next({ partition: 0, message: { kind: "get" } } as never, [])!;
+  const other = client.session.next({ partition: 0, message: { kind: "get" } } as never, [first])!;
   await vi.waitUntil(() => other.ready, 60_000);
   for (let ms = 0; ms < 200; ms += 20) {
     clock.advance(20);

@@ -13,6 +13,8 @@ import { answerAll, bytes, cluster, inboxOf } from "../fake-cluster.js";
 import { got, putDone, type FakeNode } from "../fake-node.js";
 import { rejection } from "../rejection.js";
 
+const A_GET = { message: { kind: "get" } } as never;
+
 const TOKEN = `kvorum_${"1f".repeat(26)}`;
 const KIB = 1024;
 const WATCH = { bucket: "b", key: "k", prefix: "", cursor: "", waitMs: 5_000 };
@@ -169,7 +171,7 @@ describe("where it would choose another member, the client dials again (I1046)",
     answerAll(nodes);
     await soon(() => nodes.map(({ greeted }) => greeted.length)).toEqual([1, 1]);
     const asked = async () => (await client.get("b", "k", {})).context[0] as number;
-    await soon(() => raw.session.next({} as never, [raw.session.next({} as never, [])!])?.ready).toBe(true);
+    await soon(() => raw.session.next(A_GET, [raw.session.next(A_GET, [])!])?.ready).toBe(true);
     const first = await asked();
     (nodes[first] as FakeNode).behaviour = ({ fail }) => fail({ code: "quorum-not-met" });
     expect(await asked()).toBe(1 - first);
@@ -200,7 +202,7 @@ describe("a URL that is down (I1047)", () => {
     const { clock, nodes, front, inbox, raw } = await behindOneUrl(1);
     front.held = [];
     nodes[0]?.cut();
-    await soon(() => raw.session.next({} as never, [])?.ready).toBe(false);
+    await soon(() => raw.session.next(A_GET, [])?.ready).toBe(false);
     const early = rejection(raw.put("b", "early", bytes(1), { timeoutMs: 1_000 }));
     const late = raw.put("b", "late", bytes(2), { timeoutMs: 4_000, limitMs: 60_000 });
     await soon(() => front.held?.length).toBe(1);
@@ -221,7 +223,7 @@ describe("a URL that is down (I1047)", () => {
     const { clock, nodes, front, raw } = await behindOneUrl(1);
     front.held = [];
     nodes[0]?.cut();
-    await soon(() => raw.session.next({} as never, [])?.ready).toBe(false);
+    await soon(() => raw.session.next(A_GET, [])?.ready).toBe(false);
     const called = rejection(raw.put("b", "k", bytes(1), { timeoutMs: 1_000 }));
     await soon(() => front.held?.length).toBe(1);
     clock.advance(1_010);
@@ -240,7 +242,7 @@ describe("in a browser (I1288)", () => {
     vi.stubGlobal("navigator", navigator).stubGlobal("document", document);
     for (const name of ["addEventListener", "removeEventListener"]) vi.stubGlobal(name, window[name].bind(window));
     const made = await behindOneUrl(1);
-    const member = made.raw.session.next({} as never, [])!;
+    const member = made.raw.session.next(A_GET, [])!;
     made.front.isDown = true;
     made.nodes[0]?.cut();
     await soon(() => member.ready).toBe(false);
