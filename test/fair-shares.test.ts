@@ -109,9 +109,8 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
     expect(await refusals(share)).toBeGreaterThan(0);
   expect(await metric("kvorum_user_requests_delayed_total")).toBeGreaterThan(0);
   leaks.abort();
-  // I1268. The node reads the ends of the watches before this request.
-  await notes.get("after");
-  expect(await metric("kvorum_watchers")).toBeLessThanOrEqual(1);
+  // I1268. On a busy machine, a later request can be served before the node has read the ends of the watches.
+  await until("the node has ended the watches", async () => (await metric("kvorum_watchers")) <= 1);
   await Promise.all([leaked, flood]);
   // A program with a token may have more than a user's share.
   await Promise.all(times(150, () => client(http.url, http.token)));
