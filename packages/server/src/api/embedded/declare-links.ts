@@ -8,9 +8,9 @@ import { linkError } from "./link-options.js";
 import type { LinkAccess } from "./link-access.js";
 
 /**
- * Creates or updates the links in `orders`, by name. It waits until new links exist, while existing ones are updated in
- * the background. If this node is its cluster's only member (`isAlone`), it waits for the updates too, because they
- * need no other node.
+ * Creates or updates an embedded node's links to other clusters. `orders` has the wanted settings of each, by its name.
+ * This waits until new links exist, while existing ones are updated in the background. If this node is its cluster's
+ * only member (`isAlone`), it waits for the updates too, because they need no other node.
  * @throws ConfigError for an invalid link, or KvorumError if the cluster cannot make an awaited change now.
  */
 export async function declareLinks(

@@ -9,7 +9,7 @@ import { Ending } from "./ending.js";
 import { LinkAccess, type LinkedNode } from "./link-access.js";
 import { EmbeddedLinks } from "./links.js";
 
-/** What this module needs from the node. */
+/** What an {@link EmbeddedKvorum} client needs from the node that runs in its process. */
 export interface EmbeddedNode extends LinkedNode {
   readonly api: EmbeddedApi;
   readonly primitives: Primitives;
@@ -31,7 +31,7 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   readonly address: string | undefined;
   /** The HTTP address; undefined if the node does not serve HTTP. */
   readonly http: string | undefined;
-  /** The address of DynamoDB's API; undefined if the node does not serve it. */
+  /** The address at which this node serves the DynamoDB-compatible API; undefined if it does not serve that. */
   readonly dynamodb: string | undefined;
   /** The links of this node's cluster to other sites. */
   readonly links: EmbeddedLinks;

@@ -40,8 +40,8 @@ export class Ending<T> extends Promise<T> {
 }
 
 /**
- * Whether a callback of `then` comes from `await`, `Promise.race` or the like. These pass built-in functions of the
- * engine, which have neither a name nor source text.
+ * Whether a callback of `then` comes from `await`, `Promise.race` or the like, which shows that some code is waiting
+ * for the promise. These pass built-in functions of the engine, which have neither a name nor source text.
  */
 function isBuiltIn(callback: unknown): boolean {
   return typeof callback === "function" && callback.name === "" && String(callback).includes("[native code]");

@@ -29,7 +29,10 @@ export class LinkAccess {
   readonly #ended = new AbortController();
   readonly #warned = new Set<string>();
 
-  /** `ended` resolves with the reason if the node leaves its cluster or fails. */
+  /**
+   * Calls fail once `closed` is aborted, because the program has closed its node, or once `ended` resolves with the
+   * reason why the node has left its cluster or failed.
+   */
   constructor(
     readonly node: LinkedNode,
     readonly closed: AbortSignal,

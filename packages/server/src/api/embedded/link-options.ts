@@ -1,6 +1,6 @@
 /**
- * The option `links` of `open`, which connects an embedded node to other clusters, and those of its checks that can run
- * before the data directory is opened.
+ * Defines and validates the option `links` of `open`, which connects an embedded node to other clusters. The checks
+ * here need no stored data, so they run before the data directory is opened.
  */
 import { refuseUnknown } from "@kvorum/client/internal";
 import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, linkPrefixProblem } from "@kvorum/core";

@@ -1,6 +1,6 @@
 /**
- * Rewords the core's advice about links, which names `kvorum` commands, so that it names the methods of an embedded
- * node. The command line cannot reach a node that has no port.
+ * Rewords the advice in errors about links, which names `kvorum` commands, so that it names the methods of an embedded
+ * node. The commands might be of no use, because an embedded node need not open a port at which they could reach it.
  */
 
 const COMMAND = /`kvorum link (add|list|wait|resync|remove)\b([^`]*)`/g;

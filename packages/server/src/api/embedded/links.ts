@@ -25,9 +25,9 @@ export interface LinkResyncOptions {
 const WAIT_MS = 10 * 60_000;
 const LOOK_MS = 50;
 /**
- * How long after its start `wait` still tolerates a link that is `diverged`, which means stopped because one site has
+ * For how long a call of `kv.links.wait` tolerates a link that is `diverged`, which means stopped because one site has
  * gone back to older data. The other site may just have repaired the link, which this site learns only with the next
- * connection. A shorter timeout of the call ends this time early.
+ * connection. After this time, or at its timeout if that comes first, the call fails.
  */
 const DIVERGED_MS = 5_000;
 
@@ -50,7 +50,7 @@ export class EmbeddedLinks {
 
   /**
    * Resolves when each write that either site acknowledged before this call is on both. It keeps waiting while the link
-   * is `offline` or `blocked`, and keeps the process alive meanwhile.
+   * is `offline`, or `blocked` (as after a rejected token), and keeps the process alive meanwhile.
    * @throws TimeoutError with the link's state and reason, or KvorumError `link-refused` if the link is `diverged` (one
    * site has gone back to older data) after five seconds or at the timeout.
    */

@@ -11,7 +11,10 @@ import { ProblemError } from "./problem.js";
 
 const BEARER = /^Bearer +([\x21-\x7e]+) *$/i;
 
-/** For each connection whose client sends no token, the name in its TLS certificate, so that this is read only once. */
+/**
+ * The name in each connection's TLS client certificate, which identifies a client that sends no token. It is cached so
+ * that the certificate is not read again for every request.
+ */
 const certificates = new WeakMap<Socket, string>();
 
 export function credentialOf({ headers, socket }: IncomingMessage): Credential {

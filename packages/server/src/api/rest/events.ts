@@ -39,14 +39,14 @@ export class Events {
   readonly #listeners = new Set<Listener>();
   /** The latest data of each event as JSON, by the event's name. */
   readonly #texts = new Map<string, string>();
-  /** The names of the events whose source has returned a promise that is still pending. */
+  /** The names of the events whose data is still being computed. No second computation starts for them meanwhile. */
   readonly #awaited = new Set<string>();
   #cancel: (() => void) | undefined;
   #ticks = 0;
 
   /**
-   * `sources` compute the data of each event, by its name. `listenersMax` is how many console pages may be open at
-   * once.
+   * `sources` has, for the name of each server-sent event, the function that computes its data. `listenersMax` is how
+   * many console pages may receive the events at once.
    */
   constructor(
     readonly sources: Readonly<Record<string, EventSource>>,

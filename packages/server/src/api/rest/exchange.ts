@@ -39,7 +39,10 @@ import type { Saves } from "./conflicts/saves.js";
 export interface Tables {
   readonly catalog: Pick<Catalog, "ofBucket" | "find" | "all">;
   readonly stated: Stated;
-  /** Checks that the table exists, and that the request's caller has the operation's permissions on it. */
+  /**
+   * Gives access to the items of the table `name`. It throws if there is no such table, or if the request's caller
+   * lacks the permissions that `operation` needs on it.
+   */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
   restored(exchange: Exchange, name: string): RestoredTable;
 }
@@ -104,8 +107,8 @@ export class Exchange extends HttpExchange<RestContext> {
    */
   caller: Caller = everyone;
   /**
-   * The bucket and key as messages show them, which the routes that read or write one key set. The request's error
-   * messages then begin with it.
+   * The bucket and key that the request is about, as text for people. The routes that read or write one key set it, and
+   * the request's error messages then begin with it.
    */
   subject: string | undefined;
 
@@ -123,7 +126,10 @@ export class Exchange extends HttpExchange<RestContext> {
     this.unlessLate(this.api.node, step);
   }
 
-  /** Calls the node. If that fails, the error is sent as the response; otherwise `answer` receives the result. */
+  /**
+   * Runs `question`, a call to the node. If that fails, the error is sent as the response; otherwise `answer` receives
+   * the result.
+   */
   ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {
     this.asking();
     question((outcome) => {
@@ -132,7 +138,7 @@ export class Exchange extends HttpExchange<RestContext> {
     });
   }
 
-  /** Like {@link ask}, for a promise that may reject with a `NodeFailure`. */
+  /** Waits for `result`, and passes its value to `answer`. If it rejects, the client gets an error response. */
   awaits<T>(result: Promise<T>, answer: (value: T) => void): void {
     this.asking();
     result.then(

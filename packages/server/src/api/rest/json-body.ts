@@ -11,9 +11,9 @@ import { ProblemError } from "./problem.js";
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * The default limits on the structure of a JSON body: its depth, the members of one object, and the elements of one
- * list. `parts` counts all members and elements together, and allows the largest valid batch. That total is limited
- * because validation creates an error object for each invalid part.
+ * The default limits on the structure of a JSON body: its depth (`levels`), the fields of one object (`members`), and
+ * all fields and list elements together (`parts`). One list has no limit of its own. `parts` allows the largest valid
+ * batch, and is limited because validation creates an error object for each invalid part.
  */
 export const USUAL_EXTENT: Extent = { levels: limits.jsonDepthMax, members: 1_000, elements: Infinity, parts: 20_000 };
 const EXCESS = {
@@ -40,8 +40,8 @@ export function readDocument<S extends z.ZodType>(
 }
 
 /**
- * Like `readBody`, but `done` gets the result of parsing the body with `read`. A large body is parsed in steps, with
- * pauses for other requests.
+ * Reads a request's body of at most `bytesMax` bytes, parses it with `read`, and passes the result to `done`. A large
+ * body is parsed in steps, with pauses for other requests.
  */
 export function readInSteps<T>(
   exchange: Exchange,

@@ -26,15 +26,16 @@ export interface QuorumParameters {
   /** Also return a trace of the request: which replicas were asked, and when and how each responded. */
   readonly explain: boolean;
   /**
-   * What a read returns if there are several versions: all of them, their merge, the merge as a document, only the
-   * newest, or an error. The last two do not apply if the client asks for the envelope, which lists all siblings. For a
-   * write, only `document` is allowed, which writes the value as a document.
+   * What a read returns if there are several versions: `all` of them, their `merge`, a merged `document` that has a
+   * value even where they conflict, only the `newest`, or an error (`refuse`). The last two do not apply if the client
+   * asks for the envelope, the JSON that lists all siblings. A write may only name `document`, which stores the value
+   * as a document.
    */
   readonly siblings: SiblingsAnswer;
   /**
    * Makes a document's PUT fail if the key has a version that the PUT's context does not cover, so that the client can
-   * redo its edit on the current document. Without it, the two are merged. A retry is merged anyway if its earlier
-   * attempt may have taken effect.
+   * redo its edit on the current document. Without `rebase`, the PUT is merged with that version. A retry is merged
+   * even with `rebase` if its earlier attempt may have taken effect.
    */
   readonly rebase: boolean;
   /**
@@ -44,8 +45,8 @@ export interface QuorumParameters {
    */
   readonly lostForMs: number | undefined;
   /**
-   * If set, a document's write edits only the sibling with this dot, and leaves the other siblings in place. Otherwise
-   * it edits the merge of all siblings.
+   * If set, a document's write edits only the sibling with this dot, or the versions that descend from it, and leaves
+   * the other siblings in place. Otherwise it edits the merge of all siblings.
    */
   readonly only: string | undefined;
   readonly touch: boolean;
@@ -171,8 +172,8 @@ export function checkSloppy(api: RestContext, query: Query, bucket: string): voi
 }
 
 /**
- * Parses the quorum and the other options of a request for keys. `bucket` is empty if the request is about several
- * buckets.
+ * Parses the quorum and the other options of a request for keys. A numeric `r` or `w` may not exceed the number of
+ * replicas in the settings of `bucket`. A batch, which spans buckets, passes "", since that number is the same for all.
  */
 export function quorumsOf(exchange: Exchange, query: Query, bucket: string): QuorumParameters {
   const { api } = exchange;
@@ -213,8 +214,8 @@ export function isRestore({ caller }: Exchange, query: Query, bucket: string): b
 }
 
 /**
- * The parameter `timeout` or its default, in milliseconds, minus the time that the request has already waited; at least
- * 1.
+ * The milliseconds that are left for the request's work, at least 1: the parameter `timeout` or its default, minus the
+ * time that the request has already waited, for example in a queue.
  */
 export function timeoutOf({ api, waitedMs }: Exchange, query: Query): number {
   const bounds = { least: 1, most: api.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(api) };

@@ -125,8 +125,8 @@ const SAME_WRITE = "with the same Idempotency-Key another attempt is the same wr
 
 function detailOf({ code, detail: said, effect }: Problem, method: string | undefined, takesKey: boolean): string {
   const isChange = changesSomething(method);
-  // A plain PUT or a DELETE ignores the parameter `r`, and uses its bucket's quorum if it has to read. So the node's
-  // advice to lower `r` is removed. That goes by the method alone: of the methods that write, only PATCH keeps it.
+  // The node's error text may advise a lower read quorum `r`. That would not help a plain PUT or a DELETE, which ignore
+  // the parameter. So the advice is removed for every method that writes, except PATCH, which does use `r`.
   const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
   // An administrative change, such as one of a bucket's settings, takes no idempotency key, and its error already says

@@ -105,8 +105,9 @@ export const routes: readonly Route[] = [
 const router = new Router(routes);
 
 /**
- * The timeout for cleaning up after a deleted bucket: its keys are removed from the console's list of resolved
- * conflicts, and from the notes that postpone or assign conflicts. The deletion waits for that.
+ * The timeout for cleaning up after a deleted bucket, which the deletion waits for. The cleanup removes the entries
+ * about the bucket's keys from the history of resolved conflicts, and from the notes with which people postpone or
+ * assign conflicts.
  */
 const FORGET_MS = 1_000;
 

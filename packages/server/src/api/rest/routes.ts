@@ -12,8 +12,8 @@ export interface Reach {
 }
 
 /**
- * The `reach` of a route (the keys that a caller's grant must cover) if it shows only its bucket's settings, and no
- * keys.
+ * The `reach` (the keys that a caller's grant must cover) for routes that show only a bucket's settings. They touch no
+ * key, so a grant for any keys of the bucket is enough.
  */
 export const noKeys = (): Reach => ({ keys: "none" });
 

@@ -75,7 +75,10 @@ export function parseQuery(query: string, known: readonly string[]): Query {
   return parameters;
 }
 
-/** Reads one parameter without checking the others. The route validates the whole query elsewhere. */
+/**
+ * Reads one parameter without rejecting unknown others. This is for code that does not know all of the route's
+ * parameters, such as the check of a grant before the handler runs.
+ */
 export function parameterOf(query: string, name: string): string | undefined {
   if (query === "") return undefined;
   const isIt = (pair: string): boolean => decodeParameter(pair.split("=", 1)[0] ?? "", "a parameter's name") === name;
@@ -114,7 +117,7 @@ function percentDecode(text: string): Uint8Array | undefined {
   return bytes.subarray(0, length);
 }
 
-/** The value of two hexadecimal digits, or a negative number if one of them is not a digit or is missing. */
+/** The byte that two hex digits stand for, given their character codes; -1 if either is not a hex digit. */
 function hexPair(high: number, low: number): number {
   const a = hexDigit(high);
   const b = hexDigit(low);

@@ -9,9 +9,9 @@ import type { Route } from "./routes.js";
 
 /**
  * Runs the handler `step`. A request with a grant first waits until its user's share, the limit on that user's work on
- * this node, has room for it, and then counts against that share until its response is sent. Routes without an
- * `operation`, such as a watch, do not wait here. Nor does a batch or a transaction, whose handler queues the work once
- * it has read the body.
+ * this node, has room for it, and then counts against that share until its response is sent. Routes that the metrics do
+ * not count (they have no `operation`), such as a watch, do not wait here. Nor does a batch or a transaction, whose
+ * handler queues the work once it has read the body.
  */
 export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, step: (exchange: Exchange) => void): void {
   const { api, caller, operation, request } = exchange;
@@ -50,9 +50,9 @@ export function inTurn<T>(
   api.node.shares.inTurn(caller, { ...work, timeoutMs, hangup: connection.hangup }, reply, (answer, waitedMs) => {
     const go = (): void => run(timeoutMs - waitedMs, answer, waitedMs);
     if (work.writes === 0 || waitedMs === 0) return go();
-    // The process may have been paused during the wait. If so, the node refuses the write if its client has
-    // disconnected or a bucket was deleted meanwhile, since it would otherwise take effect long after its call has
-    // ended (I1142).
+    // The whole process may have stood still while this write waited, as in a suspended VM. The write would then take
+    // effect long after it was sent. So after such a pause the node refuses it if its client has disconnected, or if a
+    // bucket was deleted meanwhile (I1142).
     api.node.attempts.screenWrite(exchange.requester, (refusal) => (refusal === undefined ? go() : answer(refusal)));
   });
 }

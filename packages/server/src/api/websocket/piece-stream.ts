@@ -20,15 +20,18 @@ const CHUNK_BYTES = 256;
  */
 const STEP_BYTES = 16 * 1024;
 /**
- * The limit for bytes that were received but that the library `ws` has not yet delivered as a message. It allows for
- * one nearly complete message, the next chunk from the socket, and the overhead of both. The limit rises by the bytes
- * that were already delivered for the current frame of the peer protocol, because some WebSocket framing stays in the
- * count until that frame is complete. A client that exceeds it is disconnected.
+ * The limit for the bytes from a client's socket that the library `ws` has not yet delivered as a WebSocket message. A
+ * client that exceeds it is disconnected. It allows for one nearly complete message, the next chunk from the socket,
+ * and the overhead of both.
+ *
+ * A frame of the peer protocol can span many messages, and some of their header bytes count as undelivered until the
+ * frame is complete. To leave room for those, the check adds the part of the frame that was already delivered to this
+ * limit.
  */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
 /**
- * The size of the header of a short WebSocket frame from a client. It is deducted from the count of undelivered bytes
- * with each message, ping or pong, so that headers do not count as buffered data.
+ * The size of the header of a short WebSocket frame from a client. For each message, ping or pong, this is subtracted
+ * along with the payload from the count of bytes that wait in the library `ws`, so that headers do not pile up in it.
  */
 const HEADER_BYTES = 6;
 /**
@@ -52,9 +55,9 @@ export class PieceStream extends EventEmitter {
   violation: string | undefined;
   readonly #socket: WebSocket;
   /**
-   * The bytes received since the last complete frame of the peer protocol, in two counts. Delivered bytes were passed
-   * on as WebSocket messages. Undelivered ones still wait in the library `ws`, or were only WebSocket framing, and are
-   * charged to the connection's memory budget. The sum of both shows whether a frame arrives too slowly.
+   * The bytes received since the last complete frame of the peer protocol, in two counts. Delivered bytes are those
+   * that the library `ws` has handed over as messages. Undelivered ones still wait in `ws`, or were WebSocket headers,
+   * and are charged to the connection's memory budget. If the sum grows too slowly, the client is disconnected.
    */
   #deliveredBytes = 0;
   #undeliveredBytes = 0;
@@ -66,8 +69,8 @@ export class PieceStream extends EventEmitter {
   #chunkBytes = 0;
   #carriedBytes = 0;
   /**
-   * The number of chunks read from the socket since the last WebSocket message. Each is charged for its overhead in
-   * memory.
+   * The number of chunks read from the socket since the last binary WebSocket message. For each, `CHUNK_BYTES` are
+   * charged to the connection's memory budget, because a buffered chunk takes more memory than its content.
    */
   #chunks = 0;
   #heldBytes = 0;
@@ -100,7 +103,8 @@ export class PieceStream extends EventEmitter {
 
   /**
    * Sends the bytes as a series of WebSocket messages of at most `PIECE_BYTES`, each when the previous one was written.
-   * The end of each shows progress, so a client that reads slowly can be told from one that reads nothing.
+   * The timeout for writing restarts with each message, so that a client that reads slowly stays connected, while one
+   * that reads nothing is disconnected.
    */
   write(bytes: Uint8Array, done: (error?: Error | null) => void): void {
     this.#writingSinceMs = this.below.clock.monotonicMs();
@@ -128,8 +132,8 @@ export class PieceStream extends EventEmitter {
   }
 
   /**
-   * Call this for each complete frame of the peer protocol. It resets the counts of received bytes, and the timer that
-   * detects a frame which arrives too slowly.
+   * Call this for each complete frame of the peer protocol. It restarts the counts of the bytes received for the
+   * current frame, and the timer that detects a frame which arrives too slowly.
    */
   framed(): void {
     this.#deliveredBytes = this.#undeliveredBytes = 0;
@@ -191,8 +195,8 @@ export class PieceStream extends EventEmitter {
 
   /**
    * Charges the bytes that are buffered in the library `ws` to the connection's memory budget, and closes the
-   * connection if they do not fit. Bytes of an incomplete frame that `ws` has already delivered as messages are left
-   * out, because `FrameConnection` counts those.
+   * connection if they do not fit. Messages that `ws` has already delivered are left out, even if they are only part of
+   * a frame of the peer protocol, because the reader of this stream (`FrameConnection`) counts those.
    */
   #count(): void {
     if (this.#undeliveredBytes > UNDELIVERED_BYTES_MAX + this.#deliveredBytes)

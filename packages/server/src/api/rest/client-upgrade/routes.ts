@@ -8,7 +8,10 @@ import type { Exchange } from "../exchange.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 
-/** The route has no `operation`, so the upgrade is not counted in the metrics. The requests on the WebSocket are. */
+/**
+ * The route that opens a client's WebSocket. It has no name in the metrics (`operation`), so the upgrade itself is not
+ * counted there. The requests that then come over the WebSocket are.
+ */
 export const clientUpgradeRoutes: readonly Route[] = [
   { method: "GET", path: CLIENT_PATH, needs: "nothing", operation: undefined, handle },
 ];

@@ -108,9 +108,9 @@ function risk(exchange: Exchange, { query }: Target): void {
   work(exchange, answers, ([view, stated, memory]) => {
     const short = memoryLines(memory);
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
-    // The warnings about memory and DynamoDB tables are only added to the report's `lines`. They do not make its `ok`
-    // false, because a rolling restart waits for `ok` before it stops the next node. They are inserted before the line
-    // about conflicts, which stays the last.
+    // Two kinds of warnings are added to the report's `lines`: of members that are short of memory, and of DynamoDB
+    // settings, such as a table that asks for encryption which a member lacks. They do not make `ok` false, because a
+    // rolling restart waits for `ok` before it stops the next node. The line about conflicts stays the last.
     const at = view.lines.length - (view.conflicts ? 1 : 0);
     const notes = [...short.values(), ...(tables && stated ? statedLines(tables.catalog, up, stated) : [])];
     const lines = view.lines.toSpliced(at, 0, ...notes);

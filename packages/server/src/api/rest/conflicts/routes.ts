@@ -155,8 +155,9 @@ function show(exchange: Exchange, target: Target): void {
 function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.api;
   const name = keyNamesOf(exchange.api, target);
-  // The body has room for the value, for the encoded state that the client was shown, and for small fields. The value
-  // counts six times, because in JSON an escaped control character takes six bytes.
+  // The body has room for the chosen value, for small fields, and for the key's encoded state, which the client got
+  // with the conflict and sends back. The value counts six times, because JSON escapes a control character with six
+  // bytes.
   const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
   order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
     const { context, how = "", document: isDocument } = asked;
@@ -183,9 +184,9 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
     throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
   }
   if (value === undefined) return { delete: true };
-  // The value is decoded and encoded anew, which gives `utf8` for any valid text, even if the client has sent it in
-  // base64. The key's versions have that form too, so a version with the same value is recognized, and its content type
-  // is kept unless the client gives one.
+  // The value is decoded and encoded anew, so that valid text always has the encoding `utf8`, even if the client has
+  // sent it in base64. The key's versions are encoded the same way for comparison. So if the client has chosen one of
+  // them, it is recognized, and its content type is kept unless the client gives one.
   return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
 }
 

@@ -1,7 +1,7 @@
 /**
- * Runs the saves of documents that the console sends to the route for resolving conflicts. A save writes an edited
- * document, and is identified by the random prefix in the context of the read that it is based on (named-reads.ts). So
- * it applies once, however often it is sent (I1680). A save whose context has no such prefix does not come here.
+ * Runs the requests to the route for resolving conflicts that save an edited document. Such a *save* is identified by
+ * the random prefix that the API has put before the context of the read that it is based on (named-reads.ts). So it
+ * applies once, however often it is sent (I1680). A save whose context has no such prefix does not come here.
  */
 import { createHash } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
@@ -12,7 +12,7 @@ import { ProblemError } from "../problem.js";
 
 export class Saves {
   /**
-   * The saves of documents that are in progress, by an ID that is hashed from the key, the caller, the read that was
+   * The writes of edited documents (saves) that are in progress, by a hash of the key, the caller, the read that was
    * edited, and the new value. An identical request, as from a double click, gets the result of the running one.
    */
   readonly #running = new Map<string, Promise<Resolved>>();

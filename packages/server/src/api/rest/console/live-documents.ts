@@ -8,9 +8,8 @@ import { NodeKeys, type KeysOptions } from "../../../conflicts/node-keys.js";
 import type { EventSource } from "../events.js";
 
 /**
- * The timeout for counting the cluster's conflicts, and so how long a count waits for a member that seems to be up but
- * does not respond. It is also the most by which a slow count delays the next one. The number of conflicts adds a
- * further delay.
+ * The timeout for counting the cluster's conflicts, which the console shows live. The same value caps the pause that
+ * follows a slow count. That pause is then extended in proportion to the number of conflicts found.
  */
 const COUNT_MS = 4_000;
 const REST = { factor: 10, msPerKey: 0.2 };

@@ -21,8 +21,8 @@ const usage = z.object({
 
 export const USAGE_TOPIC = "usage";
 /**
- * The schema of a member's report on its uptime, CPU, disk, memory and number of keys. A member that serves `GET
- * /v1/usage` asks all members for this report, under the name `USAGE_TOPIC`.
+ * The schema of a member's report on its uptime, CPU, disk, memory and number of keys. The member that serves
+ * `GET /v1/usage` collects this report from all members.
  */
 export const memberUsage = usage.extend({
   ...ownResources,

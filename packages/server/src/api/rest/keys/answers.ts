@@ -34,7 +34,10 @@ function answerTrace(exchange: Exchange, done: PutDone, headers: OutgoingHttpHea
   exchange.send(200, headers, Buffer.from(JSON.stringify({ value, ...document })));
 }
 
-/** The form in which the client wants the result of a read, and its conditions. */
+/**
+ * What the client has asked of a read's response: how several siblings are returned (`form`), whether as JSON with all
+ * siblings and their metadata (`asEnvelope`), and the conditions in `If-Match` and `If-None-Match`.
+ */
 interface Wishes {
   readonly form: SiblingsAnswer;
   readonly asEnvelope: boolean;

@@ -20,8 +20,8 @@ import { isSaveType, SAVE_TYPE, saveIn } from "./save-body.js";
 export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
 
 /**
- * The content types that HTTP libraries send for a string or for bytes if their caller names none. A document with one
- * of these counts as JSON.
+ * The content types that HTTP libraries send for a string or for bytes if their caller names none. A document that is
+ * sent with one of these is stored as `application/json`.
  */
 const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-urlencoded))\s*(?:;|$)/i;
 /**
@@ -39,9 +39,9 @@ function documentTypeOf(contentType: string | undefined): string {
 }
 
 /**
- * The size limit for the body of a document's PUT. A body with the content type of a save (save-body.ts) may hold three
- * documents, and a little JSON around them: the new `value`, the `base` that the writer has read, and that base as it
- * was `shown` with defaults.
+ * The size limit for the body of a document's PUT. With the content type `SAVE_TYPE`, the body is a JSON object with up
+ * to three documents: the new `value`, the `base` that the writer has read, and that base with the writer's defaults
+ * filled in (`shown`). The extra kilobyte is for the JSON around them.
  */
 export function putBytesMax({ limits }: RestContext, contentType: string | undefined): number {
   const most = documentBytesMax(limits.valueBytesMax);
@@ -89,8 +89,8 @@ export function documentPut(
 }
 
 /**
- * Rejects the content type of a save, whose body has a document's new `value` and the `base` that was edited. It is
- * called for writes that are not a document's put, which would store that whole `{base, value}` object as the value.
+ * Rejects the content type `SAVE_TYPE`, which marks a body `{base, value}` with a document's old and new value. Only
+ * the put of a document unpacks such a body. This is called for other writes, which would store the whole object.
  * @throws ProblemError
  */
 export function refuseSave(contentType: string | undefined): void {

@@ -108,7 +108,7 @@ export function itemDocument(primitives: Primitives, got: Got): ItemDocument {
   return { context: contextText(got.context), etag: got.version && entityTag(got.version), siblings };
 }
 
-/** The context as text for headers and envelopes; undefined if it is empty. */
+/** A causal context in base64url, as headers and JSON responses carry it; undefined if it is empty. */
 export function contextText(context: Uint8Array): string | undefined {
   return context.length === 0 ? undefined : textOf(context);
 }

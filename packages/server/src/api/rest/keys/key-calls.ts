@@ -73,9 +73,9 @@ export function writing(
   // if the client sent none, because the flag that marks a delete as a purge is stored with its idempotency key.
   const purge = isRegister(id) ? undefined : quorum.purge;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
-  // `document.attempt` is set for a document's update (`rebase=true`) if the key's owner must find out by itself
-  // whether there was an earlier attempt (update-attempts.ts). The write is then passed on as a first attempt, whatever
-  // number the client has sent, so that the owner does not count it as a retry on the client's word alone.
+  // For a document's update (`rebase=true`), `document.attempt` is set if the client's attempt number does not settle
+  // whether an earlier attempt may have taken effect. The key's owner then asks the other owners. So the number is
+  // replaced by 1, or the owner would count the write as a retry on the client's word alone.
   const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
   const isSave = what.document?.action === "put";
   const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;
@@ -107,8 +107,9 @@ export function writing(
   };
   const limited = withResultLimit(exchange.caller, write);
   // Without an idempotency key, a document's put or update is identified by `readName`, the random prefix of the
-  // context that its read has returned. A put (`isSave`) then always counts as a possible retry, whatever
-  // `Kvorum-Attempt` says: its sender cannot know that no other put was made from that read.
+  // context that its read has returned. For a put (`isSave`) the attempt number is then dropped, so that the node
+  // always looks for an earlier write from that read: even on a first attempt, the sender cannot know that there was
+  // none.
   const named =
     idempotencyKey !== undefined
       ? node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt)

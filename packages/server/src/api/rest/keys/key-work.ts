@@ -22,7 +22,10 @@ import { writerOf } from "./write-headers.js";
  */
 export const SMALL = 64 * 1024;
 
-/** Reads a JSON body and checks it against `schema`, passes it to `run`, and responds with the result. */
+/**
+ * Reads a JSON body, checks it against `schema`, and responds with what `run` returns for it. `run` also gets `keys`,
+ * with which it reads and writes within the request's timeout, and `by`, the writer's name to store with its writes.
+ */
 export function order<S extends z.ZodType>(
   exchange: Exchange,
   target: Target,

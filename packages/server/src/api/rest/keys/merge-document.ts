@@ -29,7 +29,7 @@ import type { MergedForm } from "../parameters.js";
 import type { EnvelopeDocument } from "./envelope.js";
 
 export interface MergeOrder {
-  /** The versions that have a value, in the order of the response's siblings. */
+  /** The key's versions that have a value, in the order in which the HTTP response lists them as `siblings`. */
   readonly versions: readonly Sibling[];
   /** The deletes that conflict with `versions`. They are passed only for `siblings=document`, which reports them. */
   readonly deletes?: readonly Sibling[];
@@ -37,8 +37,8 @@ export interface MergeOrder {
   readonly form: MergedForm;
   /**
    * What the response shows, and so what the merge must produce. `envelope`: the JSON response with all siblings and a
-   * description of their merge. `value`: only the merged bytes, or the envelope if the merge has no complete value.
-   * `item`: as one item of a list or batch, the merged value and its conflicting paths, without the ancestor.
+   * description of their merge. `value`: only the merged bytes, or the envelope if the merge gives no single value.
+   * `item`: as one item of a list or batch, only the merged value and its conflicting paths.
    */
   readonly shows: "value" | "envelope" | "item";
   /**
@@ -51,8 +51,8 @@ export interface MergeOrder {
 export interface MergedRead {
   /**
    * The HTTP status. 300 means that the versions conflict or cannot be merged, so that there is no single value to
-   * return. A JSON document (`siblings=document`) gets 200 despite conflicts, because it shows the newest value of
-   * each. 404 means that a DynamoDB table's item is deleted.
+   * return. A JSON document (`siblings=document`) gets 200 despite conflicts, because it takes the newest value
+   * wherever the versions conflict. 404 means that a DynamoDB table's item is deleted.
    */
   readonly status: 200 | 300 | 404;
   readonly questions: number;
@@ -103,15 +103,16 @@ interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
   readonly open: readonly OpenPath[];
   readonly unmerged?: string | undefined;
   /**
-   * Computes the merge's details for the envelope, as a list. Its first element is the versions' common ancestor. Each
-   * further one belongs to one version, and lists the paths that this version has changed.
+   * Computes the details that only the full JSON response with all siblings shows, as a list. Its first element is the
+   * versions' common ancestor. Each further one belongs to one version, and lists the paths that this version has
+   * changed.
    */
   readonly history?: () => readonly (Json | undefined)[];
 }
 
 /**
- * Merges the versions as a document, which shows the newest value of each conflict. Undefined if the request is for
- * neither a document nor a DynamoDB table's item, or if no version is JSON.
+ * Merges the versions into one JSON document. Where they conflict at a path, it has the newest of the conflicting
+ * values. Undefined if the request is for neither a document nor a DynamoDB table's item, or if no version is JSON.
  */
 function asDocument(
   { versions, deletes = [], rules, form, ofTable }: MergeOrder,
@@ -151,7 +152,8 @@ export interface MergedFields {
 
 /**
  * The fields that a merge adds to a JSON response: the `merged` value, the conflicting `paths`, and the reason if the
- * versions are `unmerged`. The merge must have produced its `fields`, and not only its `bytes`.
+ * versions are `unmerged`. Do not pass a merge that was run only for the value's bytes (`shows: "value"`), because its
+ * `fields` may be empty.
  */
 export function mergedFields({ fields: [merged, paths], unmerged }: MergedRead): MergedFields {
   return { merged: new RawJson(merged as Uint8Array), paths: new RawJson(paths as Uint8Array), unmerged };

@@ -40,8 +40,8 @@ export function mergeOf(
 export interface MergedItem {
   readonly fields: MergedFields;
   /**
-   * The item's HTTP status: 200 if there is one value to show, 300 if its versions conflict or were not merged so that
-   * there is none, and 404 if the key has no value.
+   * The item's HTTP status: 200 if there is one value to show, and 404 if the key has no value. It is 300 if the key
+   * has several versions, and no single value could be made of them.
    */
   readonly status: 200 | 300 | 404;
 }
@@ -51,7 +51,8 @@ const NO_VALUE: MergedItem = { fields: { merged: raw(null), paths: raw([]) }, st
 
 /**
  * Merges the siblings of each item in one response, such as a page or a batch. An item that cannot be merged gets the
- * reason in its field `unmerged`, and does not fail the others. Only an overloaded node makes a merge reject.
+ * reason in its field `unmerged`, and does not fail the others. But if the node is overloaded, the item's promise
+ * rejects with that error.
  */
 export class ItemMerges {
   /**
@@ -95,7 +96,7 @@ export class ItemMerges {
 
 /**
  * The result for an item that is not merged, with `unmerged` as the reason. If it has several siblings, they are
- * reported as one conflict about the whole value, as for binary values.
+ * reported as one conflict at the path "", which stands for the whole value, with each sibling as a candidate.
  */
 function leftOpen({ siblings }: Found, unmerged: string): MergedItem {
   const candidates = siblings.map(({ origin: { site, writer }, stamp }, at) => ({

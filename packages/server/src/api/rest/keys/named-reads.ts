@@ -1,7 +1,7 @@
 /**
  * Puts a random *read name* before the causal context of a document that the API returns, and removes it when the
  * context comes back. If the PUT that is based on that read has no idempotency key, the name serves as one, so that a
- * resend applies only once (decision 109). No name is added while a member may run release 0.6.
+ * resend applies only once (decision 109). No name is added while a member may run release 0.6, which would reject it.
  */
 import {
   contextText,
@@ -17,17 +17,17 @@ import type { RestContext } from "../exchange.js";
 const NAME_BYTES = (READ_NAME_CHARS * 3) / 4;
 
 /**
- * A new read name: a random prefix for a document's context, which identifies the write that is based on this read. It
- * is empty while some member may run release 0.6, because that write could go to such a member, which would reject a
- * context with a prefix.
+ * A new read name: a random prefix for the context that a document's read returns. The client sends it back with its
+ * write, which lets the node recognize a resend. It is empty while some member may run release 0.6, because that write
+ * could go to such a member, which would reject a context with a prefix.
  */
 export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
   return node.hasRelease06() ? "" : newReadName(kind);
 }
 
 /**
- * Prefixes the causal context `token` with a new read name from {@link nameOfRead}, by which a resent write from that
- * read is recognized. An empty context, as in a strongly consistent bucket, stays empty.
+ * Puts a new random prefix before the causal context `token`. The client sends it back with its next write, so that a
+ * resend of that write can be recognized. An empty context, as in a strongly consistent bucket, stays empty.
  */
 export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
   return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);
@@ -43,8 +43,9 @@ export function namedRead(api: RestContext, got: Got): Got {
 }
 
 /**
- * Splits a context that a client has sent into the causal context itself (`token`) and, if it has one, the random
- * prefix that identifies the read which returned it (`readName`).
+ * Splits a context that a client has sent into the causal context itself (`token`) and its random prefix, if it has one
+ * (`readName`). The API adds that prefix when a document is read, so that it recognizes a resend of the write that
+ * follows.
  */
 export function splitContext(context: Uint8Array): {
   readonly readName: string | undefined;

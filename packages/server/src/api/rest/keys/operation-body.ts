@@ -29,8 +29,8 @@ export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
 }
 
 /**
- * Rejects the headers for a condition, a context or an expiry on a batch or a transaction. Each operation has its own
- * fields for these, so the headers would be silently ignored.
+ * Rejects the headers for a condition, a context or an expiry on a batch or a transaction. These belong to one key, and
+ * go into the fields of an operation, so the headers would be silently ignored.
  * @throws ProblemError
  */
 export function refuseHeadersOfOneKey(headers: IncomingHttpHeaders): void {

@@ -1,7 +1,7 @@
 /**
- * Writes a page of items directly as JSON text, with the fields of `itemDocument` and each item's key. Building objects
- * first would cost more than the whole read: each vector clock has different field names, so V8 would create a hidden
- * class for each.
+ * Writes a page of items directly as JSON text: for each item its key or sort key, its context or ETag, and its
+ * siblings. Building objects first would cost more than the whole read: each vector clock has different field names, so
+ * V8 would create a hidden class for each.
  */
 import {
   entityTag,

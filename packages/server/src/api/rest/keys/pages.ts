@@ -21,7 +21,10 @@ export function reverseOf(query: Query): boolean {
 interface PageForm {
   readonly form: MergedForm | undefined;
   readonly query: Query;
-  /** The cursor that continues the list after the item at this index. */
+  /**
+   * Makes the cursor that continues the list after `item`, whose index in the page is `at`. With the parameter
+   * `cursors=true` each item gets one, so that a client can resume in the middle of a page.
+   */
   readonly cursorBehind: (item: PageItem, at: number) => string | undefined;
 }
 

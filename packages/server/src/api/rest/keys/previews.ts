@@ -20,8 +20,8 @@ import { NodeFailure } from "../../../base/node-failure.js";
 import type { Preview } from "../console/overview-schemas.js";
 
 /**
- * Reads each key, and returns the beginning and the size of its value. A key that cannot be read gets the error in its
- * own preview, and does not fail the others.
+ * Reads each key, and returns the beginning and the size of its newest value and, if it has siblings that merge, of
+ * their merge. A key that cannot be read gets the error in its own preview, and does not fail the others.
  */
 export function previewsOf(keys: NodeKeys, names: readonly KeyNames[]): Promise<Preview[]> {
   return eachOf(names, async (name) => {

@@ -119,7 +119,10 @@ function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written,
   );
 }
 
-/** The body of a DELETE is ignored. */
+/**
+ * Handles the DELETE of a key. With `purge=prefix`, it also erases the replaced values that nodes keep of all keys
+ * which begin with this one, so it needs the permission to write them all. The request's body is ignored.
+ */
 function remove(exchange: Exchange, target: Target): void {
   refuseExpiry(exchange.request.headers);
   const write = writeOf(exchange, target);

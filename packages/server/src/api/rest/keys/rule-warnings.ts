@@ -1,7 +1,7 @@
 /**
- * Warns an HTTP client if a merge rule of the bucket does not fit the value that it has written. The warning goes into
- * the response's header `Kvorum-Warning`, and into the log if it is new (I1482). To save CPU, very large values are not
- * checked, and in a busy bucket only some are.
+ * Warns an HTTP client if a merge rule of the bucket cannot apply to the value that it has written, as a rule for
+ * numbers cannot to a string. The warning goes into the response's header `Kvorum-Warning`, and into the log if it is
+ * new (I1482). To save CPU, very large values are not checked, and in a busy bucket only some are.
  */
 import type { PutCommand, PutDone } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
@@ -16,8 +16,8 @@ type Written = Pick<PutCommand, "value" | "contentType" | "patch" | "document">;
 const HEADERS_MAX = 3;
 const HEADER_CHARS_MAX = 600;
 /**
- * A written value above this size is not checked for merge rules that do not fit it, because parsing it on the main
- * thread would hold up other requests.
+ * Written values are checked, to warn the client if a merge rule of the bucket cannot apply to them. A value above this
+ * size is not checked, because parsing it on the main thread would hold up other requests.
  */
 const VALUE_BYTES_MAX = 1024 * 1024;
 

@@ -13,8 +13,9 @@ export interface Save {
   readonly base: Uint8Array;
   readonly value: Uint8Array;
   /**
-   * Set if the body has the member `shown`, which is `base` with the writer's defaults and migrations applied. It is
-   * the JSON list `[base, shown]`, from which the key's owner learns that those differences are not the writer's edits.
+   * Set if the body has the member `shown`: the document as the writer saw it, after its program had filled in defaults
+   * or converted an older format. This is the JSON list `[base, shown]`, from which the key's owner learns that the
+   * differences between those two are not the writer's edits.
    */
   readonly start: Uint8Array | undefined;
 }
@@ -29,8 +30,9 @@ export function isSaveType(contentType: string | undefined): boolean {
 }
 
 /**
- * Splits the body of a save into the document's new `value`, the `base` that was edited, and the optional `shown`. They
- * are sliced out as bytes, so that numbers keep their digits and the JSON its formatting. The key's owner parses them.
+ * Splits the JSON body of a document's save into the new `value`, the `base` that was edited, and the optional `shown`,
+ * which is the base as the writer saw it, with defaults filled in. They are sliced out as bytes, so that numbers keep
+ * their digits and the JSON its formatting. The key's owner parses them.
  * @throws ProblemError if the body is not an object with these members
  */
 export function saveIn(body: Uint8Array): Save {
@@ -66,7 +68,10 @@ export function saveIn(body: Uint8Array): Save {
   return { base, value, start };
 }
 
-/** The index of the comma or closing bracket that follows the JSON value which begins at `start`. */
+/**
+ * The index of the comma or closing bracket that follows the JSON value which begins at `start`, or the text's length
+ * if there is none.
+ */
 function valueEnd(text: string, start: number): number {
   let depth = 0;
   for (let at = start; at < text.length; at++) {

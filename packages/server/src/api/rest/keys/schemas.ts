@@ -186,8 +186,8 @@ export const kvorumPatch = z.strictObject({
 });
 
 /**
- * A schema for a free-form JSON body. It uses `allOf` so that client generators make a class of it, since they choose a
- * request's Content-Type by the class of its body.
+ * A schema for a free-form JSON body. Generators of OpenAPI clients make a class for a schema with `allOf`, so its type
+ * is wrapped in one. The body needs a class, because generated clients choose the request's Content-Type by it.
  */
 const bodyOf = (description: string, type = ["object", "array", "string", "number", "boolean", "null"]) =>
   z.unknown().meta({ description, allOf: [{ type }] });

@@ -1,15 +1,16 @@
 /**
- * An update is a document's PUT with `rebase=true`, which is refused if the document has changed since its read. A
- * retry is merged instead if an earlier attempt may have taken effect. This module decides whether the client's attempt
- * number answers that question, or the key's owner must find out by itself (decision 106).
+ * An update is a document's PUT with `rebase=true`, which is refused if the document has changed since its read. But a
+ * retry is merged instead if an earlier attempt may have taken effect, because the change may be its own. This module
+ * decides whether the client's attempt number is believed on that, or the key's owner must ask the other owners
+ * (decision 106).
  */
 import type { DocumentWrite } from "@kvorum/core";
 
 const KEYS_KEPT = 4_096;
 
 /**
- * What a write's headers say about its identity: its idempotency key, the random prefix of its context that identifies
- * the read it is based on (`readName`), and the number of the attempt.
+ * What a write's headers offer for recognizing a retry: the idempotency key, the random prefix of the context, which
+ * stands in for a missing idempotency key (`readName`), and the client's count of its attempts (`attempt`).
  */
 interface Naming {
   readonly idempotencyKey: string | undefined;
@@ -20,23 +21,21 @@ interface Naming {
 export class UpdateAttempts {
   /**
    * The idempotency keys of the latest updates that this node has received as first attempts (`Kvorum-Attempt: 1`),
-   * oldest first. A later attempt with one of these keys is not assumed to follow one that took effect, because clients
-   * also raise the number after an error that had no effect.
+   * oldest first. For a retry with one of these keys, the key's owner is left to find out whether an earlier attempt
+   * may have taken effect. For any other retry, that is assumed if its attempt number is above 1.
    */
   readonly #begun = new Set<string>();
 
   /**
-   * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). That decides whether
-   * an update of a document that has changed since its read is refused, or is merged because it may already have taken
-   * effect.
+   * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). If the document has
+   * changed since its read, the update is refused, unless an earlier attempt may have taken effect: then it is merged.
    *
-   * `first`: the client says that there was no earlier attempt, or the write has nothing by which a retry could be
-   * recognized. `unknown`: there may have been one. In both cases the key's owner finds out by itself whether one has
-   * begun. Undefined: the client's attempt number is above 1 and is believed, so an earlier attempt may have taken
-   * effect.
+   * Undefined: the client's attempt number is above 1 and is believed, so an earlier attempt may have taken effect.
+   * `first`: the client says that there was none, or the write has nothing by which a retry could be recognized.
+   * `unknown`: there may have been one. With these two, the key's owner must find out by itself.
    *
-   * Clients also raise that number after an error that had no effect. So if this node has seen the first attempt, it
-   * returns `unknown` for the later ones, and leaves the question to the owner.
+   * Clients also raise their attempt number after an error that had no effect. So if this node has seen the first
+   * attempt, it returns `unknown` for the later ones.
    */
   of({ idempotencyKey, readName, attempt }: Naming): DocumentWrite["attempt"] {
     if (idempotencyKey === undefined) return readName === undefined ? "first" : "unknown";

@@ -13,9 +13,9 @@ import { splitContext } from "./named-reads.js";
 
 export interface WriteHeaders {
   /**
-   * The causal context from the header `Kvorum-Context`, which the client has received with a read. It is empty if the
-   * header is missing, and `CURRENT_CONTEXT` for `current`, with which the write replaces what a quorum read returns
-   * now. It is "nothing" if the header was empty, which says that the client's read has found nothing.
+   * The causal context from the header `Kvorum-Context`, which the client has received with a read. Without the header
+   * it is an empty array. The header's value `current` gives `CURRENT_CONTEXT`, with which the write replaces what a
+   * quorum read returns now. An empty header gives "nothing": the client has read the key, and found no value.
    */
   readonly context: Uint8Array | "nothing";
   /**
@@ -185,7 +185,7 @@ function utf8Of(header: string): string {
   return isUtf8(bytes) ? bytes.toString("utf8") : header;
 }
 
-/** Percent-decodes the text. If it contains a percent sign that encodes nothing, it is returned unchanged. */
+/** Percent-decodes the text. If it is not valid percent-encoded UTF-8, as "100%" is not, it is returned unchanged. */
 function percentDecoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -60,8 +60,8 @@ function upgrade(exchange: Exchange, token: string): void {
     );
   if (api.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
   exchange.awaits(api.linkTransport.acceptor(), (accept) => {
-    // Two checks are repeated here, because the node may have begun to stop, or the link may have been removed, while
-    // the WebSocket library was loading.
+    // `acceptor()` had to be awaited, since it loads the WebSocket library on demand. Meanwhile the node may have begun
+    // to stop, or the link may have been removed, so both are checked again.
     exchange.refuseIfStopping();
     const take = api.node.links.admit(token);
     if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);

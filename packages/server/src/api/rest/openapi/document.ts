@@ -121,7 +121,9 @@ function componentSchemas(): Json {
   return Object.fromEntries(Object.entries(made).map(([id, schema]) => [id, withoutIdentity(schema)]));
 }
 
-/** Removes what zod adds to a schema but OpenAPI does not allow inside a document. */
+/**
+ * Removes `$schema` and `$id`, which zod adds as if the schema stood alone. Here it is part of the OpenAPI document.
+ */
 function withoutIdentity(schema: Json): Json {
   const { $schema: _dialect, $id: _id, ...rest } = schema;
   return rest;

@@ -1,6 +1,7 @@
 /**
- * Collects the HTTP API's general zod schemas by name, and defines a few that have no file of their own, such as that
- * of errors. They describe requests and responses in the OpenAPI document, and many also validate requests.
+ * Collects the zod schemas for keys, buckets and the cluster by name, and defines a few that have no file of their own,
+ * such as that of errors. They describe requests and responses in the OpenAPI document, and many also validate
+ * requests.
  */
 import { z } from "zod";
 import {
@@ -105,7 +106,8 @@ export const problem = z.object({
 });
 
 /**
- * The general schemas of the HTTP API, by their names in OpenAPI. Generated clients use these names for their types.
+ * The schemas for keys, buckets, the cluster, backups and errors, by their names in OpenAPI. Generated clients use
+ * these names for their types. Other features, such as tokens and links, have their own lists.
  */
 export const documents = {
   ...jsonBodies,

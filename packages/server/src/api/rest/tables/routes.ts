@@ -1,7 +1,7 @@
 /**
- * The REST routes for DynamoDB tables: the names under which a table and its items are stored, its items for `import`
- * and `export`, and its definition and items for `restore`. They run the DynamoDB API's own operations, so the same
- * rules hold. An ordinary token is enough for them, and that API's port need not be open.
+ * The REST routes for DynamoDB tables. They tell the bucket and key under which an item is stored, read and write items
+ * for `kvorum export` and `kvorum import`, and recreate a table for `kvorum restore`. They run the DynamoDB API's own
+ * operations, so its rules hold. But they take an ordinary token, and that API's port need not be open.
  */
 import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/model/errors.js";
@@ -27,9 +27,9 @@ const DEFINITION = "/v1/tables/:name/definition";
  */
 const DEFINITION_BYTES_MAX = 512 * 1024;
 
-// These routes declare only that they need a valid `token`, which rules out grants. Their handlers check the
-// permissions on the table's name. The check before the handler could not do that, because it accepts only a valid
-// bucket name, and a table's name may be longer.
+// These routes declare only `needs: "token"`, which admits any valid credential except a grant. Their handlers check
+// the permissions on the table. The common check in enter.ts cannot do that, because it accepts only a valid bucket
+// name, and a table's name may be longer.
 export const tableRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },
@@ -42,8 +42,8 @@ export const tableRoutes: readonly Route[] = [
 
 /**
  * Responds with the bucket that stores a DynamoDB table and, if the query names an item, with its key in that bucket. A
- * denial here is not written to the audit log, because the command line calls this route for every bucket name, to find
- * out whether a table is meant.
+ * denial here is not written to the audit log, because it is routine: the command line calls this route for names that
+ * a user types, to find out whether they mean a table or a bucket.
  */
 function find(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["key", "sort"]);
@@ -88,8 +88,8 @@ function putItems(exchange: Exchange, target: Target): void {
 }
 
 /**
- * Parses a body with a DynamoDB table's items or definition. The usual limit on JSON nesting is doubled, so that an
- * item that is nested somewhat too deeply is rejected on its own later, and does not fail the whole request.
+ * Parses a body with a DynamoDB table's items or definition. It allows much deeper nesting than DynamoDB does, so that
+ * an item that is nested somewhat too deeply is rejected on its own later, and does not fail the whole request.
  */
 function parsedItems(body: Uint8Array): Promise<unknown> {
   return withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));

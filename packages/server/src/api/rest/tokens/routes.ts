@@ -67,7 +67,10 @@ function list(exchange: Exchange, { query }: Target): void {
   });
 }
 
-/** The links to which this site has invited another. Each has a token, which is valid until the link is removed. */
+/**
+ * The links that this cluster has offered to other clusters, which are those without an address (`to`) to connect to.
+ * They are listed with the tokens, because each has a token that lets the other cluster in until the link is removed.
+ */
 function invitedLinks({ api }: Exchange): Pick<LinkView, "name" | "buckets">[] {
   return api.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
 }

@@ -14,7 +14,7 @@ const columns = Object.fromEntries(sampleFields.map((field) => [field, column]))
   typeof column
 >;
 
-/** One member's report on the topic `traffic`: its request rates and latencies over time. */
+/** One member's part of the response to `GET /v1/traffic`: its request rates and latencies over time. */
 export const memberTraffic = z.object({
   everyMs: z.int().positive(),
   since: timestamp.meta({ description: "When the first sample began, in milliseconds since the epoch" }),

@@ -144,8 +144,8 @@ function versionIn(ifMatch: string): string {
   const versions = matchOf("ifMatch", ifMatch);
   if (versions === "any") return "*";
   if (versions.length > 1) throw new ProblemError("bad-parameter", "in a transaction, ifMatch is * or one entity tag");
-  // A weak tag and the quoted tag "*" (unlike the bare wildcard) match no value. They become the empty version, which
-  // no value has, so that the condition fails.
+  // A weak tag (`W/"…"`), which `matchOf` has dropped, and the quoted tag "*", which is not the wildcard, must match no
+  // value. They become the empty version, which no value has, so that the condition fails.
   return versions.find((version) => version !== "*") ?? "";
 }
 
@@ -164,7 +164,7 @@ function authorize({ caller, api, request }: Exchange, operations: readonly Oper
  * retry.
  *
  * The node's `detail` advises making the bucket consistent. If the name is a DynamoDB table's, that would only create
- * an empty bucket of the same name, so other advice is given.
+ * an empty bucket of the same name, so the error then points to the DynamoDB API's transactions instead.
  */
 function refuseKind(
   { api }: Exchange,

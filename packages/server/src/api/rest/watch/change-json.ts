@@ -21,8 +21,8 @@ type Printed = string | Buffer;
 const CONTEXT_FIELD = ',"context":"';
 
 /**
- * The JSON of a change up to this size is kept as a string, so that a watch can join it with its page's other events,
- * and send them in one write. A larger one stays a buffer, which the watchers share without copying it.
+ * The JSON of a key's change is kept as a string up to this size, so that a watch can join several events, and send
+ * them in one write. Larger JSON stays a buffer, which the watchers share without copying it.
  */
 const JOINED_BYTES_MAX = 16 * 1024;
 
@@ -64,13 +64,14 @@ export async function mergedChangesJson(
 }
 
 /**
- * Inserts a new read name into the context in a change's JSON. That is a random prefix which identifies the write that
- * is based on this read, so each watcher of a document needs its own (named-reads.ts).
+ * Inserts a new random prefix (a read name) into the context in a change's JSON. A write that is sent with this context
+ * is identified by that prefix. So each watcher needs its own, or one watcher's write would be taken for a resend of
+ * another's (named-reads.ts).
  */
 function named(api: RestContext, { got }: KeyChange, json: Printed): ChangeJson {
   if (got.context.length === 0) return json;
-  // The first match is the real field: only the key and the sort key come before it, and any quotes in those are
-  // escaped.
+  // The first match is the JSON's field `context`, and not text inside a string: only the key and the sort key come
+  // before that field, and any quotes in those are escaped.
   const at = json.indexOf(CONTEXT_FIELD) + CONTEXT_FIELD.length;
   const name = nameOfRead(api, kindOfRead(api, got));
   if (typeof json === "string") return json.slice(0, at) + name + json.slice(at);

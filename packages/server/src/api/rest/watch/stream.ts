@@ -1,7 +1,7 @@
 /**
- * The stream of server-sent events for one watcher. It asks the node for the next page of changes only when the client
- * has taken the previous one from the stream. So a slow client holds at most two pages in memory, and these count
- * toward the memory limit that all HTTP connections share (I427).
+ * The stream of server-sent events for one watcher. It asks the node for the next page of changes only when the HTTP
+ * response has taken the previous one. So a slow client holds at most two pages in memory, one in the response and one
+ * here, and these count toward the memory limit that all HTTP connections share (I427).
  */
 import { Readable } from "node:stream";
 import { cursorAfter, type ClientWatched, type Failure, type Outcome, type WatchScope } from "@kvorum/core";
@@ -25,8 +25,8 @@ const RECONNECT_MS = 1_000;
 export class WatchStream extends Readable {
   #cursor = "";
   /**
-   * True from the request for a page of changes, and from the stream's creation, until a page has been sent. It keeps
-   * `_read` from requesting a second page meanwhile.
+   * True until the next page of changes has been sent, while one is being fetched. It keeps `_read` from requesting a
+   * second page meanwhile. It starts as true, because the route fetches the first page.
    */
   #isBusy = true;
   #isOver = false;
