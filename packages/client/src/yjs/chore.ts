@@ -14,8 +14,9 @@ interface ChorePlan {
    */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /**
-   * Called after each failed run. `isNew` is true if the error is worth reporting: it is permanent or comes from the
-   * user's rate limit, and its code (or else its message) differs from the last error that was worth reporting.
+   * Called after each failed run. `isNew` is true if the error is worth reporting. That is so if it is permanent or
+   * comes from the user's rate limit, unless it repeats the last such error and no run has succeeded in between. Errors
+   * are compared by their code, or by their message if they have none.
    */
   readonly onFailure: (error: Error, isNew: boolean) => void;
   /** Aborting this signal stops the job permanently: no further run starts. */
@@ -43,8 +44,9 @@ export class Chore {
   }
 
   /**
-   * If a run is requested or waiting to be retried, starts it without its delay, but only after any run in progress has
-   * succeeded. Resolves when both runs have ended, or when the one in progress has failed. It never rejects.
+   * If a run of the job is requested or waiting to be retried, starts it without its delay. If another run is in
+   * progress, the requested one starts as soon as that has succeeded. Resolves when the run in progress and the
+   * requested one have both ended, or when the one in progress has failed. It never rejects.
    */
   async hurry(): Promise<void> {
     if (this.#cancelWait !== undefined) this.#start();
@@ -54,8 +56,8 @@ export class Chore {
   }
 
   /**
-   * Call it when another request has shown that the user has the permission which this job needs. If the job's last run
-   * failed with `forbidden`, this ends the long pause before the retry.
+   * Call it when another request has shown that the user has the permission which this job needs. If the job is waiting
+   * to be retried after the error `forbidden`, this ends that long pause.
    */
   permitted(): void {
     if (this.#lastFailure === "forbidden") void this.hurry();
@@ -98,7 +100,8 @@ export class Chore {
     const retryMaxMs = timesMs[2];
     this.#running = undefined;
     if (signal.aborted) return;
-    // After `forbidden`, wait as long as possible. Permissions seldom change, and the node logs each rejected request.
+    // After `forbidden`, use the job's longest pause at once. Permissions seldom change, and the node logs each
+    // rejected request.
     const pauseMs = codeOf(error) === "forbidden" ? retryMaxMs : RETRY_FIRST_MS * 2 ** this.#failures++;
     this.#runAfter(Math.min(retryMaxMs, pauseMs) * (0.5 + Math.random() / 2));
     const before = this.#lastFailure;

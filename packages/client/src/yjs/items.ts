@@ -46,8 +46,9 @@ export interface Entry {
   readonly generation: number;
   /**
    * The items that hold the update's pieces, by piece number from 1. An update that is split into several pieces may
-   * also have an item 0, its summary, which lists its insertions and deletions without their content. A compaction
-   * needs the summary to tell whether it may delete an update whose pieces are incomplete.
+   * also have an item 0, its summary, which lists its insertions and deletions without their content. A compaction,
+   * which merges the stored updates into one, needs the summary to tell whether it may delete an update whose pieces
+   * are incomplete.
    */
   readonly items: Map<number, Item>;
   /** The whole update. Undefined while a piece is missing, or if the items hold no valid update. */
@@ -116,7 +117,8 @@ export class Entries {
   /**
    * Whether the document's stored updates should be merged into one (compacted). That is so if there are more than
    * `UPDATES_MAX` complete and valid ones, or if all except the largest together cost more to read than both the
-   * largest and a fixed minimum. Compacting earlier would send the whole document to each viewer too often.
+   * largest and a fixed minimum. It is not done earlier, because the merged update holds the whole document, and is
+   * sent to every client that has the document open.
    */
   get needCompaction(): boolean {
     const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
@@ -151,17 +153,18 @@ export class Entries {
     entry.update = valid.length > 0 ? merged(valid) : undefined;
     entry.spans = undefined;
     entry.isInvalid = valid.length < versions.length;
-    // Count the content that this update deletes toward the cost of reading it. A deletion is small, but until the
-    // stored updates are merged into one, the deleted text still takes space in the update that inserted it.
+    // `weightBytes` estimates the cost of reading this update, and decides when the stored updates are merged into one.
+    // It includes two bytes for each character or element that the update deletes. A deletion is small, but until that
+    // merge, the deleted text still takes space in the update that inserted it.
     entry.weightBytes = ITEM_WEIGHT_BYTES + (entry.update?.length ?? 0) + 2 * (deleted[0] ?? 0);
     if (entry.isInvalid) this.onInvalid(name);
     return entry.update;
   }
 
   /**
-   * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the item was a piece of a complete
-   * update whose content no known update of a higher generation includes, so that this content may be lost. A
-   * compaction, which merges updates into one, writes such an update before it deletes the old ones.
+   * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the delete may have lost content: the
+   * item held all or part of a complete update, and no known result of a later compaction includes that update. A
+   * compaction merges updates into one of a higher `generation`, and writes that before it deletes the old ones.
    */
   delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};

@@ -10,8 +10,9 @@ export interface LoadDocOptions {
   /** Aborting ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called for each item that is skipped because it is not a valid update, if Yjs is too old, and if Yjs or an observer
-   * throws while the updates are applied. Default: a warning is printed.
+   * Called for problems that do not fail the load: a stored item is skipped because it is not a valid Yjs update, the
+   * installed Yjs is too old, or Yjs or an observer throws while the updates are applied. Default: a warning is
+   * printed.
    */
   readonly onError?: ((error: Error) => void) | undefined;
 }
@@ -34,9 +35,10 @@ export async function loadDoc(
   const stored = new StoredDoc(kv, bucket, key, onError);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   const entries = await stored.read(signal);
-  // A compaction merges the stored updates into one, and deletes the old ones. Read the results of compactions
-  // (generation 1 and higher) again: of two concurrent compactions, the later one's result may sort first, so that the
-  // read above has missed it. A `KvorumProvider` does not need this, because its watch reports that result.
+  // A compaction merges the stored updates into one, and deletes the old ones. If two run concurrently, the later one's
+  // result may get a sort key that the read above had already passed, while the updates that it replaces were deleted
+  // before the read reached them. So read the results of compactions (generation 1 and higher) again. A
+  // `KvorumProvider` does not need this, because its watch reports that result.
   await stored.readFrom(startOf(1), entries, signal);
   const failure = applyAll(doc, entries.updates);
   if (failure !== undefined) onError(failure);

@@ -1,6 +1,6 @@
 /**
- * Collects the changes of a Y.Doc that did not come from the cluster, and keeps each until it is confirmed, that is,
- * until the watch or a read has returned it.
+ * Collects the changes of a Y.Doc that did not come from the cluster, and writes them. It keeps each change until it is
+ * known to be stored, that is, until the provider's watch of the document or a read has shown it.
  */
 import type * as Y from "yjs";
 import type { StoredDoc, Writing } from "./stored-doc.js";
@@ -29,25 +29,26 @@ export class Outbox {
   unsent: Pending[] = [];
   /**
    * The batches of changes that the cluster has acknowledged, but that neither the document's watch nor a read has
-   * returned yet. They do not count as saved before that, because a delete may have removed earlier updates that they
-   * depend on.
+   * shown yet. They do not count as saved before that, because a delete may have removed earlier updates that they
+   * depend on. The watch or the read reveals such a delete too.
    */
   written: Batch[] = [];
   lastNumber = 0;
   /**
-   * Changes whose sequence number is higher than this are not sent yet. It is Infinity, except while the program has
-   * disconnected the provider.
+   * Only the changes up to this sequence number may be sent. While the provider is disconnected (`disconnect`, or the
+   * option `connect: false`), it holds back the changes made since. Otherwise it is Infinity.
    */
   dueNumber = Infinity;
   /**
-   * True until the provider has loaded the stored document for the first time. Updates are not collected before that,
-   * since the load finds out what the cluster lacks. Otherwise y-indexeddb, a library that keeps a copy of the document
-   * in the browser and applies all of it at the start, would cause all of that copy to be sent.
+   * True until the provider has loaded the stored document for the first time. The Y.Doc's updates are not queued for
+   * saving before that, because the load finds out what the cluster lacks, and queues only that. Otherwise a copy of
+   * the document on the device, which a library such as y-indexeddb applies at the start, would be sent in full.
    */
   isWaiting = true;
   /**
-   * True while the provider applies stored updates. What Yjs or an observer changes in reaction to them does not count
-   * as an edit by the user. The difference matters because only an edit stores a deleted document again.
+   * True while the provider applies updates from the cluster. What Yjs or an observer changes in reaction to them does
+   * not count as an edit by the user. That matters if the document was deleted in the cluster, because only an edit
+   * makes the provider write it back.
    */
   isApplying = false;
   #sending: Batch | undefined;
@@ -64,8 +65,8 @@ export class Outbox {
   #heldBack: Uint8Array[];
 
   /**
-   * `origin` is the origin of the Yjs transactions in which the provider applies stored updates. Their changes are not
-   * collected.
+   * Starts to collect the changes of `doc` for saving. `origin` marks the Yjs transactions in which the provider
+   * applies updates from the cluster. Their changes are stored already, and so are not collected.
    */
   constructor(
     readonly doc: Y.Doc,
@@ -83,16 +84,16 @@ export class Outbox {
   }
 
   /**
-   * The batches of changes that are being written, or that are written but have not been returned by the watch or a
-   * read yet.
+   * The batches of changes that are not yet known to be stored: the one that is being written, and those that are
+   * acknowledged but that neither the document's watch nor a read has shown yet.
    */
   get batches(): Batch[] {
     return this.#sending === undefined ? this.written : [...this.written, this.#sending];
   }
 
   /**
-   * The oldest change for which `fits` is true, among those that the watch or a read has not returned from the cluster
-   * yet.
+   * The oldest change for which `fits` is true, among those that are not yet known to be stored. These are the unsent
+   * changes, and the written ones that neither the document's watch nor a read has shown yet.
    */
   find(fits: (change: Pending) => boolean): Pending | undefined {
     return this.written.find(({ changes }) => changes.some(fits))?.changes.find(fits) ?? this.unsent.find(fits);
@@ -117,16 +118,18 @@ export class Outbox {
   }
 
   /**
-   * Stops retrying the combined update whose write has failed, because it has only automatic changes, and the user may
-   * not write. The next `send` builds a new one, from the same changes and all later ones.
+   * Drops the batch of changes whose write has failed, so that it is not retried. The saver calls this if the user may
+   * not write, and the only unsaved changes are ones that Yjs or the text editor has made by itself. They stay in
+   * `unsent`, so a later `send` writes them together with all newer ones.
    */
   giveUpBatch(): void {
     this.#sending = undefined;
   }
 
   /**
-   * Sends the changes that are queued behind a put in flight, because a page that is unloading never gets that put's
-   * response. If the page survives, `send` stores them again, which is harmless in Yjs.
+   * Sends the changes that are queued behind a put in flight, without waiting for that put. This is for a web page that
+   * is being closed, which would never get the put's response. If the page stays open after all, `send` stores these
+   * changes again, which is harmless, because Yjs ignores a change that it already has.
    */
   sendRest(stored: StoredDoc, signal: AbortSignal): void {
     if (this.#sending === undefined) return;
@@ -156,13 +159,14 @@ export class Outbox {
     const { origin, local } = transaction;
     this.#isEdit = !this.isWaiting && !this.isApplying && !isTidying(transaction, !local);
     if (local) return;
-    // Also collect changes from other sources, such as another provider, that Yjs has not applied yet because changes
-    // that they depend on are missing. If a stored update later supplies those, Yjs applies the waiting changes in this
-    // provider's transaction, and they would look as if they were stored already.
+    // Yjs holds back a received change until the changes that it depends on have arrived. Queue such changes for saving
+    // now, if they came from another source, such as another provider. An update from the cluster may later supply what
+    // they depend on. Yjs then applies them in the same transaction as that update, and the changes of such a
+    // transaction are not saved.
     const before = this.#heldBack;
     this.#heldBack = heldBackIn(this.doc);
-    // Collect only those waiting changes that Yjs did not have before this transaction. Otherwise two providers of one
-    // document would send each other the same changes forever.
+    // Of the changes that Yjs is holding back, queue only those that are new in this transaction. Otherwise two
+    // providers of one Y.Doc would each save them again whenever the other applies an update, and never stop.
     const isNew = (now: Uint8Array): boolean =>
       !before.some((old) => old.length === now.length && old.every((byte, at) => byte === now[at]));
     if (origin !== this.origin) this.add(this.#heldBack.filter(isNew).map(editOf));

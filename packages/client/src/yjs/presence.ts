@@ -1,6 +1,7 @@
 /**
- * Shares Yjs's awareness state, such as users' names and cursors. Each provider (one for each open document) keeps
- * overwriting one item of its own, which expires if its page is gone.
+ * Shares Yjs's awareness state, such as users' names and cursors. Each provider (one for each open document) stores its
+ * user's state next to the document's updates, under a sort key of its own, and keeps overwriting it. That value has a
+ * TTL, so it disappears if the user's page is gone.
  */
 import type { Collection } from "@kvorum/client";
 import { randomUUID } from "#platform";
@@ -12,7 +13,10 @@ import {
 } from "y-protocols/awareness";
 import type { Item } from "./items.js";
 
-/** The prefix of the sort keys of awareness states. The digit is the version of the format. */
+/**
+ * The prefix of the sort keys under which each user's Yjs awareness state, such as their name and cursor, is stored.
+ * The digit is the version of the format.
+ */
 export const PRESENCE = "p1/";
 /**
  * The TTL of the item that stores a user's awareness state, such as their cursor. It must outlast the 15 to 18 s after

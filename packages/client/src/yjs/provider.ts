@@ -23,8 +23,8 @@ export interface ProviderOptions {
   readonly readOnly?: boolean | undefined;
   /**
    * By default, the browser asks the user to confirm before leaving a page whose changes are not stored in the cluster.
-   * Pass `false` if your page stores the changes on the device, and itself asks the user while they are not stored
-   * there yet.
+   * Pass `false` if your page keeps the changes on the device, such as in IndexedDB, and shows its own prompt while
+   * that copy is incomplete.
    */
   readonly askBeforeLeaving?: boolean | undefined;
 }
@@ -43,7 +43,7 @@ const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   compact: [500, 1_500, 300_000],
 };
 
-/** The browser's window. Its methods are missing in other runtimes. */
+/** The browser's window, for its `pagehide` event. Other runtimes, such as Node.js, may lack these methods. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
 
 /**
@@ -134,8 +134,9 @@ export class KvorumProvider implements AsyncDisposable {
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
-    // `kv` may be a program's own wrapper, which lacks the internal `noteOpen`, by which a closing client lets its
-    // providers save first. The program must then destroy the provider before it closes the client.
+    // Register with the client, so that closing it first lets this provider save. `kv` may be a program's own wrapper,
+    // which lacks the internal method `noteOpen`. The program must then destroy the provider before it closes the
+    // client.
     this.#leaveClient = (kv as Partial<Kvorum<boolean>>).noteOpen?.({
       isUnsaved: () => this.#saver.isOwing,
       saveNow: () => this.#saver.saveAtOnce(),
@@ -292,9 +293,9 @@ export class KvorumProvider implements AsyncDisposable {
     const { signal } = connection;
     this.#setStatus("connecting");
     try {
-      // Only the first load may make the bucket ordered, which also creates it, so that an open page does not bring
-      // back a bucket that was deleted. And only the first load rejects a bucket with a default TTL. A TTL that was set
-      // later is harmless, because the provider's puts override it.
+      // Only the first load may make the bucket ordered. That also creates a missing bucket, so on a later load it
+      // would bring back a bucket that was deleted. Likewise, only the first load rejects a bucket with a default TTL.
+      // If a TTL is set later, the open document keeps working, because the provider's puts override it.
       await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
     } catch (error) {

@@ -35,9 +35,12 @@ interface SaverPlan {
   /** The origin of the Yjs transactions in which the provider applies stored updates. Their changes need no saving. */
   readonly origin: unknown;
   readonly isReadOnly: boolean;
-  /** Aborting ends the saver. */
+  /** Aborting stops all saving permanently. */
   readonly signal: AbortSignal;
-  /** Called when `isSaved` or `isOwing` may have changed. */
+  /**
+   * Called when the saver's `isSaved` (the cluster has the whole document) or `isOwing` (changes still have to be
+   * saved) may have changed.
+   */
   readonly onChange: () => void;
   readonly onWritten: () => void;
   readonly onFailure: (error: Error, isNew: boolean) => void;
@@ -61,8 +64,9 @@ export class Saver {
   readonly #sending: Chore;
   readonly #confirming: Chore;
   /**
-   * Set while the cluster lacks content of the document that it once had, as after a delete or a restore. `cancel`
-   * stops the timer that reports this, and `error` is set once it has been reported.
+   * Set while the cluster lacks content of the document that it once had, as after a delete or a restore. If that lasts
+   * for `LOSS_REPORTED_AFTER_MS`, a timer reports it to the program as an error, and sets `error`. `cancel` stops that
+   * timer.
    */
   #loss: { readonly cancel: () => void; error?: Error } | undefined;
   /**
@@ -96,8 +100,9 @@ export class Saver {
   }
 
   /**
-   * Whether changes would be lost if saving ended now. It is always false for a read-only provider. Until the first
-   * load, any content of the document counts, because the cluster may lack it.
+   * Whether the document has changes that still must be saved, and would be lost if the provider ended now. It is
+   * always false for a read-only provider, which saves nothing. Until the first load, any content of the document
+   * counts, because the cluster may lack it.
    */
   get isOwing(): boolean {
     const { doc, isReadOnly } = this.plan;
@@ -140,7 +145,10 @@ export class Saver {
     this.confirmByRead();
   }
 
-  /** Reads the document at once, if that is the only way to learn whether its changes are stored. */
+  /**
+   * Reads the document at once, if no watch will show whether its changes are stored. That is so for a write that the
+   * watch may have missed, and for unsaved content of a provider that was disconnected before its first load.
+   */
   confirmByRead(): void {
     if (!this.#needsRead) return;
     this.#confirming.ask();
@@ -148,7 +156,7 @@ export class Saver {
   }
 
   /**
-   * Sends the changes that are due (`#hasDue`) now, even if an earlier put is still in flight, because the page may
+   * Sends the changes that are waiting to be saved now, even if an earlier put is still in flight, because the page may
    * unload at any moment.
    */
   saveAtOnce(): void {
@@ -157,12 +165,14 @@ export class Saver {
   }
 
   /**
-   * Stops sending changes that are made from now on, until `resume` is called. The changes made so far are still saved.
+   * Holds back the changes that are made from now on, until `resume` is called, because the program has disconnected
+   * the provider. The changes made so far are still saved.
    */
   pause(): void {
     const { outbox } = this;
-    // Before the first load, the document's content has not been queued as numbered changes, so the number of the last
-    // change to send (`dueNumber`) cannot be set yet. `read` calls this method again after that load.
+    // `dueNumber` is the sequence number of the last change that may be sent. If the document has content but has not
+    // been loaded yet, that content has no sequence numbers, so `dueNumber` cannot be set. `read` calls this method
+    // again after the load.
     if (!(outbox.isWaiting && this.isOwing)) outbox.dueNumber = Math.min(outbox.dueNumber, outbox.lastNumber);
     this.isFollowed = false;
     this.saveNow();
@@ -174,9 +184,10 @@ export class Saver {
   }
 
   /**
-   * Reads the stored updates, and compares them with the document. The first read queues whatever the cluster lacks,
-   * and later ones confirm writes or detect lost content. `use` gets the updates and the users' cursors before waiting
-   * calls and listeners learn the result.
+   * Reads the stored updates, and compares them with the Y.Doc. The first read queues for saving whatever the cluster
+   * lacks. A later read counts the writes that were acknowledged before it as stored, and detects content that a delete
+   * or a restore has removed. `use` gets the updates and the users' cursors first, so that the provider can apply them
+   * before a pending `flush` resolves or the event `saved` is emitted.
    */
   async read(signal: AbortSignal, use?: (entries: Entries, present: Item[]) => void): Promise<void> {
     const { outbox } = this;
@@ -205,8 +216,8 @@ export class Saver {
   }
 
   /**
-   * Call it when the watch has ended, or has missed changes. It can then no longer show that the writes so far are
-   * stored, so a read must do that.
+   * Call it when the document's watch has ended, or has missed changes. The watch may then never report the batches of
+   * changes that were written so far, so they are marked for a read to check that they are stored.
    */
   unwatch(): void {
     this.entries = undefined;
@@ -221,8 +232,8 @@ export class Saver {
     const isOwn = this.outbox.batches.some(({ unseen }) => unseen.delete(sort));
     if (item === undefined) {
       // The delete may have removed content if no merged update (the result of a compaction) is known to include the
-      // item. That is also assumed for an item that this saver has just written, because the watch may skip its put,
-      // and report only its delete.
+      // item. That is also assumed for an item that this saver has just written: the watch may report only its delete
+      // and not its put, and `entries` then does not know the item.
       const mayBeLoss = this.entries?.delete(sort) === "unreplaced" || isOwn;
       this.#mustCompare ||= mayBeLoss && this.#loss === undefined;
       return undefined;
@@ -233,11 +244,11 @@ export class Saver {
   }
 
   /**
-   * Call it after each response of the watch. If the watch has reported deletes that may have removed content, this
-   * compares the stored updates with the Y.Doc, and records a loss if they lack something. A loss ends in the same way
-   * when new updates bring the content back. This method also counts each written batch of changes as stored once the
-   * watch has reported its items. The watch has then reported all earlier deletes too, so it is known whether the
-   * updates that the batch depends on are still there.
+   * Call it after each response of the document's watch. If the watch has reported deletes that may have removed
+   * content, or updates that may have brought it back, this compares the stored updates with the Y.Doc, and records
+   * whether the cluster lacks something. It also counts each written batch of changes as stored once the watch has
+   * reported its items. By then the watch has reported all earlier deletes too, so it is known whether the updates that
+   * the batch depends on are still there.
    */
   review(): void {
     const { outbox, entries } = this;
@@ -256,7 +267,8 @@ export class Saver {
 
   /**
    * Call it when the bucket can no longer hold Yjs documents, as after it was deleted. If the document has been loaded
-   * and is not empty, its content then counts as lost from the cluster.
+   * and is not empty, the saver then treats it as deleted in the cluster: it no longer counts as saved, and an error is
+   * reported if that lasts.
    */
   noteNoBucket(): void {
     if (this.outbox.isWaiting || this.plan.doc.store.clients.size === 0) return;
@@ -271,7 +283,9 @@ export class Saver {
   /**
    * Whether there are changes to send now. There are none for a read-only provider, or before the first load. Nor are
    * there any after a delete or a restore has removed content from the cluster, until the user edits again, so that a
-   * change which Yjs or the editor makes automatically (tidying.ts) does not write to a deleted document.
+   * change which Yjs or the editor makes automatically (tidying.ts) does not write to a deleted document. Such
+   * automatic changes do not count either once the cluster has rejected them, nor do changes that were made after
+   * `disconnect`.
    */
   get #hasDue(): boolean {
     const { isWaiting, unsent, dueNumber } = this.outbox;
@@ -295,8 +309,8 @@ export class Saver {
 
   /**
    * Whether all changes up to the sequence number `lastNumber` are stored, as the watch or a read has shown. Changes
-   * that Yjs or the text editor has made by itself are ignored if they cannot be saved, because each reader makes them
-   * again for itself.
+   * that Yjs or the text editor has made by itself are ignored if they cannot be saved, because nothing is lost with
+   * them: the editor of any client that loads the document makes them again.
    */
   #hasStored(lastNumber: number): boolean {
     const excusedNumber = this.plan.isReadOnly || this.#loss !== undefined ? Infinity : this.#refusedNumber;

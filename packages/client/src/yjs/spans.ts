@@ -7,8 +7,9 @@ import * as Y from "yjs";
 type Span = [from: number, to: number];
 
 /**
- * The ranges of Yjs clock values in an update. The key is a Yjs client ID, with the prefix `+` for insertions and `-`
- * for deletions.
+ * The ranges of content that a Yjs update inserts and deletes, by which one update can be tested for including another.
+ * Yjs numbers each client's insertions with a counter (its *clock*), and the ranges are of those numbers. The key is
+ * the Yjs client's ID, with the prefix `+` for insertions and `-` for deletions.
  */
 export type Spans = ReadonlyMap<string, readonly Span[]>;
 

@@ -12,9 +12,9 @@ import { PRESENCE } from "./presence.js";
 import { applyAll, covers, isYjsTooOld, missingIn } from "./updates.js";
 
 /**
- * The size in bytes above which a Yjs update is split into several items. It is well below the default limit of a
- * value, so that one piece of an update does not occupy a slow connection for long. Smaller pieces are used after a put
- * was rejected as too large.
+ * The size in bytes above which a Yjs update is split into pieces, each stored by a put of its own. It is well below
+ * the default size limit of a value, so that one put does not occupy a slow connection for long. Smaller pieces are
+ * used after a put was rejected as too large.
  */
 const PIECE_BYTES_MAX = 256 * 1024;
 const PIECE_BYTES_MIN = 256;
@@ -37,8 +37,9 @@ export interface Writing {
 
 export class StoredDoc {
   /**
-   * The document's collection. Each value is read as the list of its siblings' bytes, whatever the client's default
-   * resolver is, because every sibling that is a valid update is part of the document.
+   * The values that are stored under the document's key, each with its own sort key (a collection). Each value is read
+   * as the list of its siblings' bytes, whatever the client's default resolver is, because every sibling that is a
+   * valid update is part of the document.
    */
   readonly items: Collection<readonly Uint8Array[]>;
   /** The bucket and the key, for error messages. */
@@ -90,7 +91,10 @@ export class StoredDoc {
     });
   }
 
-  /** Reports an item that is not a valid update, once for each sort key. */
+  /**
+   * Reports a stored item that is skipped because it is not a valid Yjs update or awareness state (a user's cursor),
+   * once for each sort key.
+   */
   readonly invalid = (sort: string): void => {
     if (this.#reported.size === this.#reported.add(sort).size) return;
     const item = `the item ${JSON.stringify(sort)} of ${this.name}`;
@@ -102,9 +106,9 @@ export class StoredDoc {
   /**
    * Reads all stored updates. A range query is not a snapshot, so a concurrent compaction, which merges the updates
    * into one and deletes the old ones, may delete items before the query reaches them. But the compaction's result
-   * sorts after the items that it replaces, so the query still finds that result. The replicas may have served the last
-   * page before the result was written, so the end of the range is read again until no result of a newer compaction
-   * appears.
+   * sorts after the items that it replaces, so the query still finds that result. The exception is a result that was
+   * written after some replicas had served the query's last page. So this then queries the sort keys of any newer
+   * compaction's result, and repeats that until it finds none.
    */
   async read(signal: AbortSignal | undefined, onPresence?: (item: Item) => void): Promise<Entries> {
     const entries = new Entries(this.invalid);
@@ -198,8 +202,8 @@ export class StoredDoc {
   /**
    * A compaction merges the stored updates that it has `read` into one, whose content is `doc` and whose sort keys are
    * `result`. This deletes that result again if it would bring back content that a delete or a restore has removed
-   * since the read. Returns whether it did. Deleting the result is always safe, because the compaction has not yet
-   * deleted the updates that it replaces.
+   * since the read. Returns whether it did. Deleting the result loses nothing that should stay, because the compaction
+   * has not yet deleted the updates that it replaces.
    */
   async #withdrawIfOutdated(result: Set<string>, read: Entries, doc: Y.Doc, signal: AbortSignal): Promise<boolean> {
     const { all } = await this.read(signal);

@@ -9,22 +9,22 @@ import * as Y from "yjs";
 export interface Change {
   readonly update: Uint8Array;
   /**
-   * True for an edit by the user, and false for a change that Yjs or the editor has made automatically. Only an edit
-   * stores a deleted document again, or causes an error if the user may not write.
+   * True for an edit by the user, and false for a change that Yjs or the text editor has made automatically. If the
+   * document was deleted in the cluster, only an edit makes the provider write it back. Likewise, only an edit causes
+   * an error if the user may not write.
    */
   readonly isEdit: boolean;
 }
 
 /**
- * Whether a transaction has only changes that editors make automatically, so that it must not count as an edit by the
- * user, which would store a deleted document again. Those changes are adding empty paragraphs, as the rich-text editor
- * Tiptap does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call it in
- * `afterTransaction`, because Yjs drops the deleted content after that.
+ * Whether a transaction has only changes that text editors make automatically. It then does not count as an edit by the
+ * user, which would make the provider write back a document that was deleted in the cluster. Those changes are adding
+ * empty paragraphs, as the rich-text editor Tiptap does after a heading and Lexical in an empty document, and joining
+ * Lexical's text nodes. Call it in `afterTransaction`, because Yjs drops the deleted content after that.
  *
- * `isCopy` says that the transaction applies changes that were made earlier or elsewhere, such as a local copy of the
- * document. Removed formatting marks then count as automatic too. Yjs removes redundant marks by itself. The provider
- * normally recognizes that because it happens while stored updates are being applied, but a copy does not tell when its
- * changes were made.
+ * `isCopy` says that the transaction replays changes that were made earlier or elsewhere, such as those of a copy of
+ * the document on the device. Removing formatting marks then counts as automatic too. Yjs removes redundant marks by
+ * itself, and in replayed changes that cannot be told from a removal by the user.
  */
 export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean {
   const { doc, beforeState, afterState, deleteSet } = transaction;
@@ -49,7 +49,8 @@ export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean 
 
 /**
  * Whether a Yjs item is, or belongs to, the map of properties with which the rich-text editor Lexical begins each text
- * node. The characters are not in that map, so deleting it loses no text.
+ * node. The characters are not in that map, so deleting it loses no text. Lexical deletes the map by itself when it
+ * joins two text nodes, so that does not count as an edit by the user.
  */
 function isTextMarker(item: Y.Item): boolean {
   const map = item.parentSub === null ? item : parentOf(item);

@@ -26,8 +26,9 @@ export class Waiters {
   }
 
   /**
-   * Checks the condition of each waiting promise again. Call it after each success, and with the error after each
-   * failure.
+   * Resolves each waiting promise whose condition now holds. Call it whenever a condition may have changed. After a
+   * failed request, pass its `error`, which rejects the other promises, except those that wait through a temporary
+   * error.
    */
   settle(error?: Error): void {
     for (const waiter of this.#waiting) waiter(error);

@@ -30,7 +30,8 @@ const mark = drawnOnce();
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
   // With the option `bigint`, every integer beyond the safe range is read as a bigint. Without it, such an integer
-  // stays a number if the number prints with the same digits, as every number does that JavaScript has written.
+  // stays a number if that number prints with the same digits. So whatever JavaScript has written as a number is read
+  // as a number.
   const isBig = (token: string): boolean =>
     isInteger(token) && !Number.isSafeInteger(Number(token)) && (bigint || !isExact(token));
   const parse = (text: string, context?: string): unknown => {
@@ -76,7 +77,10 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
   return withAids({ parse, exact }, codec);
 }
 
-/** Returns the value's JSON, or undefined if it may contain a bigint. */
+/**
+ * Encodes a value with a plain `JSON.stringify`, which is fast but does not support bigints. Undefined if that fails,
+ * or if the program has given `BigInt` a `toJSON` method, which would silently convert them.
+ */
 function withoutBigints(value: unknown): string | undefined {
   if ("toJSON" in BigInt.prototype) return undefined;
   try {

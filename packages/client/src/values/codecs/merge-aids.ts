@@ -21,9 +21,9 @@ export interface ExactFormat {
 
 interface SchemaAids {
   /**
-   * Encodes `value` as an edit of the stored value in `source`. Whatever the program has left unchanged stays as it is
-   * stored, except that the result includes a migration, and the defaults that a write must store: those that vary,
-   * such as random IDs, and those that a merge rule or an index names.
+   * Encodes `value` as an edit of the stored value in `source`, so that whatever the program has left unchanged stays
+   * as it is stored. There are two exceptions. A conversion by the option `migrate` is stored. So are the schema's
+   * defaults that differ on each read, such as random IDs, and those at the paths that a merge rule or an index names.
    */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
   /**
@@ -93,7 +93,8 @@ export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array
 /**
  * Returns the functions that edit and patch values through the codec's schema, or undefined if the codec has no schema.
  * The result is also undefined if the program has copied the codec and replaced its `encode`, because those functions
- * would bypass the replacement.
+ * would bypass the replacement. `givesOwnBytes` detects that, since it is true only for the `encode` functions of this
+ * package.
  */
 export function schemaOf<T>(codec: Codec<T>): SchemaAids | undefined {
   return givesOwnBytes(codec) ? aids.get((codec as Decoding).decode)?.schema : undefined;

@@ -34,7 +34,9 @@ export function msgpackCodec(bigint: boolean): Codec<unknown> {
   return withAids({ exact: { decode: parse, encode: write } }, codec);
 }
 
-/** Returns the value's bytes, or undefined if it may contain a bigint. */
+/**
+ * Encodes a value in the fast way, which does not support bigints. Undefined if that fails, as it does for a bigint.
+ */
 function withoutBigints(value: unknown): Uint8Array | undefined {
   try {
     return encode(value, { ignoreUndefined: true });
@@ -50,8 +52,9 @@ function keyOf(key: unknown): string {
 }
 
 /**
- * Prepares a number for encoding with `useBigInt64`. With that option, the library would write integers beyond 32 bits
- * as floats, and silently truncate bigints to 64 bits.
+ * Prepares a number for encoding with the library's option `useBigInt64`. An integer beyond 32 bits becomes a bigint,
+ * because the library would write it as a float. A bigint beyond 64 bits is rejected, because the library would
+ * silently truncate it.
  */
 function widened(number: number | bigint): number | bigint {
   if (typeof number === "number")

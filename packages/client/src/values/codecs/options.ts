@@ -12,8 +12,9 @@ export interface NumberOptions {
 
 export interface SchemaOptions {
   /**
-   * Called with a stored value that the schema rejects, and with the issues. Return the value in its current shape; the
-   * schema then validates that. The stored bytes do not change until a program writes the key again.
+   * Called with a stored value that the schema rejects, and with the issues. Convert the value to the shape that the
+   * schema expects now, and return it; the schema then validates that. The stored bytes do not change until a program
+   * writes the key again.
    */
   readonly migrate?: ((old: unknown, issues: readonly StandardSchemaV1.Issue[]) => unknown) | undefined;
 }

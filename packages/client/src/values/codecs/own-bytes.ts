@@ -1,6 +1,6 @@
 /**
  * Tracks which codecs return newly allocated bytes from each `encode`. A write needs its bytes until it has finished,
- * so it copies the output of all other codecs.
+ * so it copies the output of all other codecs, which might reuse or modify their buffer meanwhile.
  */
 import type { Codec } from "./codec.js";
 

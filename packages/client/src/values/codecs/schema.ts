@@ -27,8 +27,9 @@ type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
 type Result<T> = StandardSchemaV1.Result<T>;
 
 /**
- * Wraps the codec `inner` with validation on both reads and writes. A write normally stores the schema's output. It
- * stores the input where the next read would reject that output, or convert it a second time (edits/normal-form.ts).
+ * Wraps the codec `inner` with validation by `schema`, on both reads and writes. A write normally stores the schema's
+ * output, with its defaults and conversions. But a read runs the schema again. So where it would reject that output, or
+ * convert it a second time, the write stores the value as the schema got it (edits/normal-form.ts).
  */
 export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<unknown, T>, options: Options): Codec<T> {
   const checked = new CheckedFormat(inner, schema, options);
@@ -43,8 +44,8 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
 }
 
 /**
- * The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. It says that a default
- * which is a `Date` cannot be stored, because the schema rejects the string that JSON makes of it.
+ * The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. The warning says that a
+ * default which is a `Date` cannot be stored, because the schema rejects the string that JSON makes of it.
  */
 const warnedOfDates = new WeakSet<object>();
 
@@ -148,17 +149,17 @@ class CheckedFormat<T> {
       const shown = valueAt(edit.output, path);
       const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
       if (!isConverted || !same(set, valueAt(stored, path))) continue;
-      // The schema converts this field on each read, and the program's value would be stored for it as it is. With
-      // `isLater`, the stored value in `source`, with which the program's value was compared, is newer than what the
-      // program has read. So the program may not have changed the field at all: this may be the old, already converted
-      // value of a field that another writer has changed since. Storing that would convert it twice.
+      // The schema converts this field on each read, say from cents to euros, and the program's value would be stored
+      // as it is. With `isLater`, the program's value was compared with a newer stored value than the one that it has
+      // read. So the difference may be another writer's change, and the program's value just the euros that it read. If
+      // those were stored, the next read would convert them a second time.
       if (source.isLater === true)
         throw new TypeError(
           `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
         );
-      // The program has read the converted value of this field, and what it sets would be stored unconverted. There is
-      // no way to tell whether it has set a new unconverted value, or one that it computed from the converted value.
-      // The next read would convert the latter twice, so reject the write (I1739).
+      // Suppose that the schema converts stored cents to euros on each read. The program has read euros, and what it
+      // sets would be stored as it is. There is no way to tell whether it has set cents, or euros that it computed from
+      // what it read. The next read would convert those euros a second time, so reject the write (I1739).
       if (old.shown !== undefined)
         throw new TypeError(
           `the schema converts ${path.join(".") || "the value"} at each read, and would convert the new value again: set its stored value with patch, or convert it outside the schema`,

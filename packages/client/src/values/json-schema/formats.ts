@@ -1,6 +1,6 @@
 /**
- * The values of the JSON Schema keyword `format` that nodes enforce. Each format accepts every string that Zod or
- * Pydantic writes for it.
+ * The values of the JSON Schema keyword `format` that nodes enforce. The checks are lenient, so that they accept the
+ * strings that the schema libraries Zod and Pydantic write for each format.
  */
 import { Pattern, type Spend } from "./pattern.js";
 

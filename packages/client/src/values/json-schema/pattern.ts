@@ -5,7 +5,10 @@
 import type { AST } from "@eslint-community/regexpp";
 import { loadRegexpp } from "./libraries.js";
 
-/** Charges steps of work to the running validation of a value, and throws once that has used up its limit of steps. */
+/**
+ * Counts work, in abstract steps, against the budget for validating one value against a JSON Schema. It throws once the
+ * budget is used up, so that no schema or value can keep a node busy for long.
+ */
 export type Spend = (steps: number) => void;
 
 type State = { seenAt?: number } & (
@@ -44,7 +47,7 @@ export class Pattern {
     private readonly spend: Spend,
   ) {
     // Use the Unicode flag only if the pattern is valid with it. Patterns from other languages may escape characters
-    // such as `-` and `_`, which JavaScript allows only without that flag.
+    // such as `_`, which JavaScript allows only without that flag.
     this.#flags = isValid(source, "u") ? "u" : "";
     const parser = new (loadRegexpp().RegExpParser)();
     const { alternatives } = parser.parsePattern(source, 0, source.length, { unicode: this.#flags === "u" });

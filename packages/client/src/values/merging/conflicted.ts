@@ -38,8 +38,9 @@ export class Conflicted<T> {
    */
   unmerged: Unmerged | undefined;
   /**
-   * The encoded result of the latest merge of the siblings' stored bytes, if that merge left no conflict. A write of
-   * the merged value can start from these bytes, which may have fields that the codec drops.
+   * The encoded result of the latest merge of the siblings' stored bytes that left no conflict and could be decoded. A
+   * write of the merged value can start from these bytes, and so keep the stored fields that the codec drops when it
+   * decodes.
    */
   merged: Pick<StoredSibling, "value" | "contentType"> | undefined;
   #isResolving = false;
@@ -51,12 +52,15 @@ export class Conflicted<T> {
    */
   readonly #answers = new Map<string, () => T>();
   /**
-   * A copy of the siblings as they were read. The program gets `trouble.siblings`, and may reorder or modify that array
-   * and its entries.
+   * The siblings as they were read, by which a sibling is matched to its version in `stored`. If there are several,
+   * this is a copy, because the program gets `trouble.siblings`, and may reorder or modify that array and its entries.
    */
   readonly #asRead: readonly Sibling<T>[];
 
-  /** `stored` has the stored version of each of `trouble.siblings`, in the same order. */
+  /**
+   * `trouble` has the bucket, the key, the context and the decoded siblings of the read, as errors report them.
+   * `stored` has the stored version of each of those siblings, in the same order.
+   */
   constructor(
     readonly trouble: KeyTrouble<T>,
     readonly stored: readonly StoredSibling[],
@@ -117,9 +121,9 @@ export class Conflicted<T> {
   }
 
   /**
-   * Makes a call of the codec, and returns its result synchronously. If the call returns a promise, this throws. {@link
-   * run} then waits for the promise and runs the resolver again, and this time the result is found in a cache, under
-   * the bytes `input`.
+   * Runs `call`, a call of the codec, for a resolver, which cannot wait for a promise. If the call returns one, this
+   * throws to abort the resolver. {@link run} then waits for the promise and runs the resolver again, and this time the
+   * result is found in a cache, under the bytes `input`.
    */
   now(input: Uint8Array, call: () => T | Promise<T>): T {
     const name = (): string => base64url(input);
@@ -159,8 +163,8 @@ export class Conflicted<T> {
 }
 
 /**
- * Builds the second argument of a resolver, the function that merges `siblings`. Computing the siblings' common
- * ancestor costs a merge, so that is done only if the resolver reads `ancestor`.
+ * Builds `{ ancestor }`, which a resolver gets as its second argument, after the `siblings` that it must merge.
+ * Computing the siblings' common ancestor costs a merge, so that is done only if the resolver reads `ancestor`.
  */
 export function historyOf<T>(siblings: readonly Sibling<T>[]): History<T> {
   let known: History<T> | undefined;

@@ -4,9 +4,9 @@
  * different clusters never collide, because each cluster signs its contexts with its own secret. The version of a
  * strongly consistent key, which serves as its context here, includes the cluster's ID.
  *
- * `update` does not depend on this cache, since a running call holds its own read. Data that must be remembered for a
- * fixed number of keys, however large their values are, has its own limits elsewhere: a client's own writes, sessions,
- * and rounded numbers.
+ * Entries may be evicted at any time. That does not affect a running `update`, which holds its own read. Other data is
+ * kept outside this cache, so that large values cannot evict it: the contexts of a client's own writes and of sessions,
+ * and the stored digits of numbers that a read has rounded.
  */
 import { sharedLimits, type MergeRules } from "@kvorum/core/client";
 import type { Source } from "../codecs/edits/source.js";
@@ -68,9 +68,10 @@ class Share {
   constructor(readonly part: number) {}
 
   /**
-   * Remembers `value` as the information of the kind `fact` for a causal context, and counts `bytes` against this
-   * section's size. If the value is a view of a larger buffer, the caller must copy it first, or the cache would keep
-   * that whole buffer in memory without counting it.
+   * Caches `value` for a causal context. `fact` says what kind of information it is, such as the versions that a read
+   * returned, and `bytes` is its size, which counts against the limit of this section of the cache. If the value is a
+   * view of a larger buffer, the caller must copy it first, or the cache would keep that whole buffer in memory without
+   * counting it.
    */
   remember<F extends keyof Facts>(context: string, fact: F, value: Facts[F], bytes: number): void {
     if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes) {

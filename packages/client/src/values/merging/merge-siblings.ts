@@ -55,8 +55,9 @@ export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
    */
   readonly rules?: MergeRules | undefined;
   /**
-   * Is given the merge of the siblings' stored JSON, and returns whether to use that merge. It should return false if a
-   * codec stores the program's values in another shape. The decoded values are then merged instead.
+   * Is given the merge of the siblings' stored JSON, and returns whether to use that merge. It should return false if
+   * that JSON does not have the fields that the program sees, as when a program's own codec wraps each value in another
+   * object. The decoded values are then merged instead.
    */
   readonly fits?: (merge: Merge) => boolean;
 }

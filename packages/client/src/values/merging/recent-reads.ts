@@ -41,9 +41,9 @@ export function rememberState(context: string, after: ReadResult): void {
   const isCovered = ({ dot }: MergeVersion): boolean =>
     peekContext(MERGING.text, contextBytes(context))?.vector.covers(dot) === true;
   const isWider = context !== after.contextText && !after.versions.every(isCovered);
-  // If a write is retried late, other writers may have replaced its versions, so that only the first response had them.
-  // A later put with this context needs those versions. So do not replace a remembered state with one that has versions
-  // which the context does not cover.
+  // A retry of a write returns the same context, but with the key's current state, in which other writers may have
+  // replaced the written version. A later put with this context needs the versions from the first response. So do not
+  // replace a remembered state with one that has versions which the context does not cover.
   if (isWider && recall(context, "state") !== undefined) return;
   ofWrites.remember(context, "state", { read: after.copy(), rules: undefined, isWider }, after.body.length);
 }
@@ -67,8 +67,8 @@ export function recentRead(context: string | null | undefined): Basis | undefine
 /**
  * Computes the change record of a put whose writer found the key missing (I1131). Only the bucket's settings are taken
  * from `read`, because it may be a later read than the writer's, and may show a value that the writer has not seen.
- * `name` is the put's idempotency key. It is the same for all attempts, so that the elements which they insert count
- * only once.
+ * `name` is the put's idempotency key. If a retry stores the put a second time, a merge recognizes that by the key, and
+ * counts the put's increments and inserted list elements only once.
  *
  * With `initial`, the value that stands in for a missing document, the put is recorded as an edit of that value, so the
  * counters of concurrent creations add up (I1684).

@@ -1,8 +1,8 @@
 /**
  * Builds JSON stand-ins for decoded values, so that the merge can compare them if it cannot use the stored bytes. Such
  * values come from MessagePack, a program's own codec or a test, or a resolver has replaced them. The stand-ins have no
- * change records, so the merge can keep only the parts that are equal, and those that writers created without having
- * seen each other's.
+ * change records, so every difference between them is a conflict. The exception is that writers who created the key
+ * independently may each have set different fields, which are then all kept.
  */
 import {
   isJsonList,
@@ -19,10 +19,10 @@ import type { Sibling } from "../../base/results/sibling.js";
 
 export class StandIns {
   /**
-   * The original leaves of the siblings' values, that is, all parts except lists, plain objects, and an instance of a
-   * program's class that is the whole value. In the JSON that is merged, each leaf is replaced by its canonical text,
-   * so that even a date or bytes can be compared. That text is the key by which this map restores the leaf after the
-   * merge.
+   * Maps the canonical text of each leaf of the siblings' values back to that leaf. In the JSON that is merged, each
+   * leaf is replaced by its canonical text, so that even a date or bytes can be compared, and this map restores the
+   * leaves after the merge. A leaf is anything but a list or a plain object. An instance of a program's class is a leaf
+   * too, unless it is the whole value.
    */
   readonly #parts = new Map<string, unknown>();
 

@@ -89,7 +89,7 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
         return fields.has(field) ? [fields.get(field)] : [];
       });
       // Skip the program's function (`rule`) if the field has no conflict, and the merge has removed the field or taken
-      // its value from one sibling, because then no other sibling has changed the field.
+      // its value from one sibling, because there are then no competing changes for the function to combine.
       const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
       if (values.length === 0 || (within.length === 0 && isTaken)) continue;
       merged.set(
@@ -118,18 +118,19 @@ function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
 
 /**
  * Chooses the newest of the conflicting values at a path. A value wins over a removal, even a newer one. The exception
- * is a path inside a field, if it is not known which sibling changed that path. There the newest sibling wins even if
- * it lacks the path, so that the whole field comes from one sibling.
+ * is a nested path, such as `/address/city`, if it is not known which sibling changed it. There the newest sibling wins
+ * even if it lacks the path, so that the object around it is not a mixture of several siblings.
  */
 function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
   return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
 }
 
 /**
- * Returns the siblings whose values the program's function for a field must merge, the oldest first. `open` is the
- * first conflict in that field, if there is one. If it is about the field's whole value, and not about the order of a
- * list, the result is the siblings that have its conflicting values, so that a sibling which has left the field
- * unchanged does not bring back the old value. Otherwise it is all siblings.
+ * Selects the siblings whose values are passed to the program's merge function for one field, the oldest first. `open`
+ * is the first conflict in that field, if there is one. If that conflict is about the field's value as a whole, only
+ * the siblings with the conflicting values are selected, so that a sibling which has left the field unchanged does not
+ * bring back the old value. All siblings are selected if there is no conflict, or if it is about a nested path or the
+ * order of a list.
  */
 function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
   const places =

@@ -27,15 +27,15 @@ export function placeOfNewest(versions: readonly StoredSibling[]): number {
 
 /**
  * Warns a program that reads a bucket with the resolver {@link lastWriteWins} although the cluster keeps siblings for
- * that bucket. The siblings then accumulate and are sent with every read, although only the newest is used. Each bucket
- * is checked once.
+ * that bucket. The siblings can then accumulate, and are sent with every read, although only the newest is used. Each
+ * bucket is checked once.
  */
 export class LwwAdvice {
   readonly #asked = new Set<string>();
 
   /**
-   * `transport` is used to request a bucket's settings. It should not publish traces, so that the program does not see
-   * a trace of a request that it has not made.
+   * `transport` is used to request a bucket's settings. It should not report that request on the `diagnostics_channel`
+   * on which a program can trace its requests, because the program has not made it.
    */
   constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
 
@@ -49,8 +49,8 @@ export class LwwAdvice {
 
   /**
    * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. This method
-   * is called at each read with a last-write-wins resolver, which uses only the newest sibling. If the request fails,
-   * the next read repeats it.
+   * is called whenever a read's value is chosen by last-write-wins, which uses only the newest sibling. If the request
+   * fails, the next read repeats it.
    */
   check(bucket: string): void {
     if (this.#asked.has(bucket)) return;

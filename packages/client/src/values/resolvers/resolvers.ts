@@ -1,7 +1,4 @@
-/**
- * The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common
- * types.
- */
+/** The ready-made resolvers: functions that merge a key's siblings in the client. */
 import { historyOf } from "../merging/conflicted.js";
 import { resolverRules } from "../merging/rules.js";
 import { canonical, compareText } from "./canonical.js";

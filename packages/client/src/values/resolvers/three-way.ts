@@ -14,7 +14,8 @@ export interface ThreeWayOptions {
   /**
    * Merge rules for paths that several writers changed, such as `{ "/lines/*\/qty": "max" }`. They take precedence over
    * the bucket's rules, which apply without being repeated here. Put the rules `sum` (for counters) and `set` (for
-   * lists that are sets) on the bucket instead (its option `merge`), because all writers must know them.
+   * lists that are sets) on the bucket instead (its option `merge`), because they affect the change record of each
+   * write, so all writers must know them.
    */
   readonly rules?: MergeRules | undefined;
 }

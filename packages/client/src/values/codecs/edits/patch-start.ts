@@ -26,16 +26,20 @@ import { isList, isObject, printOf, same, valueAt, type Path } from "./trees.js"
 /** A patch, with the paths that it changes. */
 export interface ParsedPatch {
   readonly bytes: Uint8Array;
-  /** The paths that the patch assigns, each with the path of the assigned value within the patch itself. */
+  /**
+   * The paths that the patch assigns. Each comes with the location of the assigned value in the patch's own JSON, such
+   * as `["set", "/name"]` for `{ set: { "/name": "Ada" } }`.
+   */
   readonly assigned: readonly (readonly [names: Pointer, inPatch: Path])[];
   /** The paths that the patch increments, adds elements to, or removes elements from. */
   readonly counted: readonly Pointer[];
   /**
-   * The paths that the patch removes by setting them to `null`, although the program may have meant to store `null`. It
-   * is empty if the program has explicitly asked for a JSON Merge Patch.
+   * The paths that the patch removes by setting them to `null`. They are listed so that an error can point this out if
+   * the program has probably meant to store `null`. The list is empty if the program has explicitly asked for a JSON
+   * Merge Patch, in which `null` is known to remove a field.
    */
   readonly nulls: readonly Pointer[];
-  /** Applies an encoded patch to an encoded value. Undefined if the patch does not fit the value. */
+  /** Applies an encoded patch to an encoded value. Undefined if that fails, as for an increment of a string. */
   apply(patch: Uint8Array, value: Uint8Array): Uint8Array | undefined;
 }
 
@@ -88,9 +92,9 @@ export class PatchStart {
 
   *prepared(pointers: Source["pointers"]): Steps<Patchable> {
     const { starts, old, patch } = this;
-    // A list that the patch assigns contains the schema's defaults, because the program has read them with the old
-    // list. Add them also to the old value that the patch is applied to (`#start`), so that they do not count as
-    // changes by this writer.
+    // If the patch assigns a whole list, the program has usually edited the list that it read, whose elements had the
+    // schema's defaults. So add all defaults inside the old list to the value that the patch is applied to (`#start`).
+    // Otherwise they would count as changes by this writer.
     const lists = patch.assigned.filter(([, inPatch]) => isList(valueAt(this.#body, inPatch)));
     const more = [...this.#changed, ...lists.map(([names]) => [...names, ...ALL_BELOW])];
     this.#start = yield* starts.completed(old.part, pointers, { more });
@@ -124,10 +128,10 @@ export class PatchStart {
   }
 
   /**
-   * Adds the schema's defaults for the missing values that the patch increments, adds elements to, removes elements
-   * from, or sets something inside of, so that an increment, for example, starts from the default. One call handles the
-   * paths that have `depth` segments. A schema reveals defaults only for a valid document, so it is run on the patch's
-   * result with those values removed.
+   * Finds the missing paths that the patch increments, adds elements to, removes elements from, or sets something
+   * inside of, and fills them with the schema's defaults. An increment, for example, then starts from the default. One
+   * call handles the paths that have `depth` segments. A schema reveals defaults only for a valid document, which the
+   * old value may not be. So it is run on the patched value, with the missing paths removed again.
    */
   *#fillChanged(depth: number): Steps<void> {
     const { assigned, counted } = this.patch;

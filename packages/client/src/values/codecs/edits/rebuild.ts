@@ -57,10 +57,10 @@ export interface Basis {
    */
   readonly isUnmerged: boolean;
   /**
-   * Returns the one of `roots`, the stored values that are being edited, whose bytes were decoded in `reading`. It
-   * tells a write where an object in the program's value came from. Undefined if `reading` decoded some other value,
-   * such as that of another key, or used another schema. The fields that the schema has dropped from such a value must
-   * not be copied into the edited one.
+   * Returns the one of `roots`, the stored values that are being edited, that `reading` (one call of the codec's
+   * `decode`) has decoded. A write uses it to find the stored form of an object in the program's value, and so the
+   * object's fields that the schema drops. Undefined if `reading` decoded some other value, such as that of another
+   * key, or used another schema, so that no dropped fields are copied from there.
    */
   rootOf(reading: Decoding): Part | undefined;
 }
@@ -73,14 +73,15 @@ export interface Reshaping {
   /** Stored fields that the schema reads but does not output, such as the old name of a renamed field. */
   readonly consumed?: ReadonlySet<string>;
   /**
-   * If the program has changed a field that the schema has probably renamed, selects the stored field among `consumed`
-   * that gets the new value: 0 for the best match, and 1 for the second best. If this is not set, changed objects lose
-   * their `consumed` fields, and are stored with the fields of the schema's output.
+   * Which stored field gets the new value, if the program has changed a field that the schema has probably renamed. The
+   * fields in `consumed` are ranked by how much their names and values resemble the changed field's: 0 picks the most
+   * similar, and 1 the next. If this is not set, a changed object loses its `consumed` fields, and is stored with the
+   * fields of the schema's output instead.
    */
   readonly rename?: number;
   /**
-   * The paths at which the program's value is stored as it is, ignoring what was stored before. Each is a text from
-   * {@link printOf}.
+   * The paths at which the program's value is stored as it is, ignoring what was stored before. This is the last resort
+   * if no more careful guess reads back correctly. Each path is converted to a text with {@link printOf}.
    */
   readonly whole?: ReadonlySet<string>;
 }
@@ -100,8 +101,8 @@ export class Rebuilt {
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
   /**
    * For each changed object in `value`, the stored fields that the schema drops from its output. Each field name maps
-   * to the field's values in the stored versions. The caller tests which of these fields the schema reads, as it does
-   * the old name of a renamed field.
+   * to the field's values in the stored versions. The caller tests which of these fields the schema still reads, such
+   * as the old name of a renamed field, because an edit may have to change those.
    */
   readonly hidden = new Map<unknown, ReadonlyMap<string, unknown[]>>();
   #identified: Map<string, Part | undefined> | undefined;

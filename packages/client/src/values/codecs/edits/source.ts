@@ -25,7 +25,10 @@ export interface Source {
    * program may have edited any of them.
    */
   readonly earlier?: readonly Decoding[] | undefined;
-  /** The stored siblings from which a resolver or a user may have taken parts, newest first. */
+  /**
+   * The encoded values of the key's siblings, newest first, if the read had several. A resolver or a user may have
+   * copied parts of them into the edited value, and the write then stores those parts in their original form.
+   */
   readonly siblings?: readonly Uint8Array[] | undefined;
   /**
    * True if `bytes` is not the value that the program has read, but a newer value of the key. That happens if this
@@ -42,15 +45,16 @@ export interface Source {
 }
 
 /**
- * The most earlier results of decoding one stored value that are remembered. They differ if the schema has random
- * defaults. If a program edits a still older result, its random defaults are stored as if the user had entered them.
+ * If a schema has random defaults, each decoding of one stored value gives another result. This many earlier results
+ * are remembered, so that a write can tell those defaults from the program's own changes. If the program edits a still
+ * older result, its random defaults count as changes by the program.
  */
 const EARLIER_MAX = 16;
 
 /**
- * Computes the new {@link Source.earlier} after the source's bytes have been decoded once more, to `value`. The
- * previous result of decoding them is added to that list if it differs from `value`, as it does with random defaults,
- * because the program may still write an edit of that previous result.
+ * Call it when the stored bytes of `source` have been decoded once more, to `value`. Returns the earlier results of
+ * decoding them that must stay remembered ({@link Source.earlier}). The previous result is added to that list if it
+ * differs from `value`, as it does with random defaults, because the program may still write an edit of it.
  */
 export function earlierThan(value: unknown, source: Source | undefined): Source["earlier"] {
   const last = originOf(source?.value)?.reading;

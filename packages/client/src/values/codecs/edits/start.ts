@@ -13,9 +13,10 @@ import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.j
 import { varyingAmong } from "./varying.js";
 
 /**
- * A stored value, and the form of it that a program has edited, after migration and with the schema's defaults. Both
- * are without the fields in which they are equal. The write's change record is computed with this, so that the
- * difference does not count as a change by the writer.
+ * How a stored value differs from what the program got when it read that value, after migration and with the schema's
+ * defaults. It is a pair of the two values, each reduced to the fields that differ, such as `[{}, { qty: 1 }]` for an
+ * added default. A write's change record is computed with it, so that this difference does not count as a change by the
+ * writer.
  */
 type Difference = readonly [stored: unknown, shown: unknown];
 
@@ -71,9 +72,9 @@ export class Starts {
   ) {}
 
   /**
-   * Returns the stored value of `part`, with those of the schema's defaults added that a write must store: the ones
-   * that differ on each run of the schema, and the ones at the paths that `pointers` or `how.more` name
-   * ({@link toStore}).
+   * Returns the stored value (`part.stored`), with those of the schema's defaults added that a write must store
+   * ({@link toStore}). They are the ones that differ on each run of the schema, the ones that a merge rule or an index
+   * names (`pointers`), and the ones at any further paths that the caller lists in `how.more`.
    */
   *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
     return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
@@ -82,8 +83,9 @@ export class Starts {
   /**
    * Among the defaults that the schema adds to the stored value of `part`, selects those that a write must store. They
    * are the ones that differ on each run of the schema, the ones at the paths in `more`, and the ones that a merge rule
-   * or an index names (`pointers`), since the nodes cannot run the schema to compute them. A field that the schema
-   * computes or transforms is never selected, because a read would not return the value that is stored for it.
+   * or an index names (`pointers`), since the nodes cannot run the schema to compute them. `seen` is the value that the
+   * program writes: a random default is taken from there, since the program may have used it already. A field that the
+   * schema computes or transforms is never selected, because a read would not return the value that is stored for it.
    */
   *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
     const { stored } = part;
@@ -110,9 +112,9 @@ export class Starts {
 
   /**
    * Remembers the value that an edit started from, so that the write's change record can be computed from it. The edit
-   * has turned `old` into `result`, which is encoded as `written`. The edit counts as starting from the stored value
-   * plus those of the schema's defaults that `result` stores, so that these defaults do not count as changes by the
-   * writer. Pass `from` if some defaults were added to the stored value already.
+   * has turned the stored value `old` into `result`, which is encoded as `written`. What is remembered is the stored
+   * value plus those of the schema's defaults that `result` stores, so that these defaults do not count as changes by
+   * the writer. `from` takes the place of the stored value if a patch has already added some defaults to it.
    */
   *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
     const part = from === old.part.stored ? old.part : new Part(from, old.part.shown);
@@ -121,15 +123,15 @@ export class Starts {
   }
 
   noteExactly({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
-    // If several updates are combined into one write, each edits the result of the one before. So `written` must also
-    // inherit what was remembered for `bytes`: how the value that the earlier updates started from differed from the
-    // stored one.
+    // If several updates are combined into one write, each edits the result of the one before, so `bytes` may be such a
+    // result. `earlier` is then what the schema or a migration has changed for those updates. It is carried over to
+    // `written`, so that the combined write does not count it as a change by the writer either.
     const earlier = starts.get(bytes);
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
     // A migration may copy an old field to a new name and leave the old one in place, which the schema then drops from
-    // its output. Leave the old field out of the value that the edit started from. The remembered difference then shows
-    // the old field as replaced, so that a merge still treats the new field as derived from it, and reports a
-    // concurrent change of the old field as a conflict (I1190).
+    // its output. Leave the old field out of the value that the edit started from, so that the remembered difference
+    // shows that the new field has replaced it. If another writer changes the old field concurrently, a merge then
+    // reports a conflict, because the new field lacks that change (I1190).
     const hidden = isMigrated ? part.hidden : [];
     const isShown = (name: string): boolean => !hidden.includes(name);
     const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;

@@ -1,6 +1,7 @@
 /**
  * Generators in place of async functions, for code that calls a schema several times. Such code runs synchronously if
- * the schema does, so that a put has encoded its value by the time it returns.
+ * the schema does. A put has then encoded its value before it returns its promise, so the program may modify that value
+ * at once.
  */
 
 export type Steps<T> = Generator<Promise<unknown>, T, unknown>;

@@ -15,16 +15,16 @@ import { isObject, same, valueAt } from "./trees.js";
 const FIRST_RUNS = 16;
 const NAMES_MAX = 1000;
 /**
- * If a schema's default is a number from this size up to the largest safe integer, it is taken for the current time: as
- * seconds since the epoch, this is the year 2001. A write stores such a default, or it would change on each read. A
- * constant default that is so large is stored too, which does no harm.
+ * A schema's default that is a number from this size up to the largest safe integer is assumed to be the current time,
+ * as from `Date.now()`. In seconds since the epoch, this size is the year 2001. A write stores such a default, because
+ * it would otherwise be different on each read. A constant default that is so large is stored too, which does no harm.
  */
 const TIME_MIN = 1e9;
 
 /**
- * For each schema, by field name: whether that field's default has differed between runs of the schema, or looks like a
- * time. A field that is cached as true is not tested again. One that is cached as false is tested with a single run of
- * the schema, instead of up to `FIRST_RUNS`.
+ * Caches which defaults of each schema change from read to read, by field name. It is true if the field's default has
+ * differed between runs of the schema, or if its value looks like a date or a timestamp. Such a field is not tested
+ * again. One that is cached as false is tested with a single run of the schema, instead of up to `FIRST_RUNS`.
  */
 const known = new WeakMap<object, Recent<boolean>>();
 
