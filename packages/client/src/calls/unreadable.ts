@@ -1,6 +1,6 @@
 /**
- * Collects the items that a list cannot decode or resolve. Such an item must neither stop the list, nor be skipped
- * silently (I1221).
+ * Collects the items of a list, such as `entries` or `range`, whose value cannot be decoded or whose siblings cannot be
+ * resolved. Such an item must neither stop the list, nor be skipped silently (I1221).
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, type KvorumErrorCode, type Unreadable } from "../base/errors.js";

@@ -46,9 +46,9 @@ export interface ValueSource<Found extends object> {
    */
   readonly consistent: boolean;
   /**
-   * Wraps `send`, the request for one page of a range, to make the bucket strongly consistent at the client's first use
-   * of it. It resolves with undefined if the bucket has been deleted. Only strongly consistent buckets have this
-   * method.
+   * Runs `send`, the request for one page of a range of `key`. Only strongly consistent buckets have this method. A new
+   * bucket is eventually consistent, so at the client's first use of the bucket, this first changes that setting if
+   * necessary. It resolves with undefined if the bucket has been deleted since that first use.
    */
   reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
   /**
@@ -75,9 +75,10 @@ export interface ValueList<Item> {
   readonly key?: string;
   readonly ask: AskPage<Item>;
   /**
-   * Returns a function that computes the position for continuing the list after `item`. That is a cursor without the
-   * checksum of the list's parameters. The program's result holds on to that function, so the function must not
-   * reference the item's bytes, or it would keep them in memory.
+   * Returns a function that computes the position for continuing the list after `item`: a cursor without the checksum
+   * of the list's parameters. It is a function because most cursors are never read, and need not be computed. The
+   * result that the program gets keeps the function, so it must not reference the item's bytes, or they would stay in
+   * memory.
    */
   behind(item: Item): () => string;
 }

@@ -22,7 +22,7 @@ import { after } from "../base/waits/after.js";
 import { inTime, type Deadline } from "../base/waits/deadline.js";
 import type { BucketDefaults, BucketModel } from "../options/buckets.js";
 
-/** A bucket with its codec. */
+/** A bucket as the program has opened it: all that is needed to encode its values and to send its requests. */
 export interface Place<T> {
   readonly name: string;
   readonly transport: Transport;
@@ -31,8 +31,9 @@ export interface Place<T> {
 }
 
 /**
- * Encodes a value for a write. `context` is the context or version of the read that the value comes from, if any. If
- * that read had to round a stored number, the codec can then restore its digits, or refuse to store it rounded.
+ * Encodes a value for a write. `context` is the context or version of the read that the value comes from, if any. That
+ * read may have rounded a stored number that has more digits than a JavaScript number can hold. By `context`, the codec
+ * finds the stored digits, and either restores them or refuses to store the rounded number.
  * @throws ValidationError `bad-value` if the codec rejects the value; then nothing was written.
  */
 export function encoded<T>(
@@ -51,9 +52,9 @@ export function encoded<T>(
 
 /**
  * Like `encoded`, for a value that the program has made by editing the stored value `source`. With a schema, the parts
- * that the program has not changed normally stay as they are stored there. One exception is that the schema's defaults
- * are written at the paths of merge rules and indexes (`pointersOf`), because the cluster needs those values and does
- * not know the schema.
+ * that the program has not changed normally stay as they are stored, so a default that the schema has only filled in on
+ * reading is not written. Such defaults are written, however, at the paths of merge rules and indexes (`pointersOf`),
+ * because the cluster needs those values and does not know the schema.
  */
 export function encodedEdit<T>(
   place: Place<T>,
@@ -73,13 +74,14 @@ export function encodedEdit<T>(
 }
 
 /**
- * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. A write must store the
- * schema's defaults at those paths, because the cluster does not know the schema. The settings are requested each time
- * and not cached, because another program may have just added an index, and begun to rewrite the stored values for it.
+ * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. If a value lacks a
+ * field at such a path, a write must store the schema's default there, because the cluster merges and indexes values
+ * without knowing the schema. The bucket's settings are requested each time and not cached, because another program may
+ * have just added an index, and begun to rewrite the stored values for it.
  *
- * A web page that is being unloaded cannot wait for the response. It uses the indexes that the program has declared,
- * and the rules that came with the read of `context`, or else the declared ones. If the token may not read the
- * settings, there are no paths.
+ * A web page that is being unloaded cannot wait for the response. It uses the indexes in the program's options for the
+ * bucket. It takes the merge rules from the remembered read whose causal context is `context`, or else from those
+ * options. If the token may not read the settings, there are no paths.
  */
 export function pointersOf(
   { name, transport, options }: Place<unknown>,
@@ -104,8 +106,9 @@ export function pointersOf(
 }
 
 /**
- * Runs `call`, which uses the schema, and converts what it throws into a ValidationError `bad-value`. The errors of
- * failed requests pass unchanged.
+ * Runs `call`, which checks or encodes a value with the schema, and converts what it throws into a ValidationError
+ * `bad-value`. `call` may also send requests, such as for the bucket's settings, so a KvorumError other than a
+ * ValidationError passes unchanged.
  */
 export function refusing<R>(call: () => R | Promise<R>): R | Promise<R> {
   const refuse = (error: unknown): never => {
@@ -179,12 +182,12 @@ export function decoded<T>(
 ): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
-    // Name the version in the message if it has a dot. `dot` is empty for a value that is not stored yet, such as a
-    // transaction's own write.
+    // Name the version in the message if its dot is known. Callers pass an empty `dot` if they have only the bytes of a
+    // value, such as the result of an earlier update that is not written yet.
     const what = `${raw.dot === "" ? "the value" : `version ${raw.dot}`}, stored as ${contentType}, can't be read`;
     const error = new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
-    // Put the read's context on the error. In `kv.bucket`, only a put with a context can replace the unreadable
-    // version, and the program cannot get one from a read that fails.
+    // Put the read's causal context on the error, because a read that fails returns none to the program. In a bucket
+    // that keeps siblings, the program needs it for a put that replaces the version which cannot be decoded.
     throw raw instanceof RawSibling ? Object.assign(error, { context }) : error;
   };
   try {
@@ -220,8 +223,8 @@ export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
   const { siblings } = trouble;
   let value: T;
   try {
-    // Pass a copy of the list, because a resolver may sort it in place, and the indexes of `siblings` must keep
-    // matching those of the stored versions.
+    // Pass a copy of the list, because a resolver may sort it in place. `siblings` itself, which the errors below
+    // carry, then keeps the order of the read.
     value = resolve([...siblings], historyOf(siblings));
   } catch (error) {
     if (error instanceof Undecided) throw new ConflictError(error.message, trouble, read.unmerged);

@@ -58,14 +58,15 @@ type Unreadable = { readonly type: "unreadable"; readonly error: unknown } & Ite
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
 /**
- * How long a watch that has worked retries after `forbidden`, in case the client's token function brings the permission
- * back. After this time it throws, because a watch has no event by which it could report an error and continue. Without
- * a token function, it throws at once.
+ * How long a running watch retries after a `forbidden` error, in case the program's token function returns a new grant
+ * that allows the watch again. After this time it throws, because a watch has no event by which it could report an
+ * error and continue. It throws at once if there is no token function, or if its first request is forbidden.
  */
 const FORBIDDEN_MAX_MS = 60_000;
 /**
- * How long a new watch retries if its user has reached the limit of watches on a node. A watch that has ended between
- * two of its requests still counts towards that limit for a moment, and this gives the node time to notice.
+ * How long a new watch retries if its user has reached the limit of watches on a node. A watch is a series of long
+ * polls. If an earlier watch has stopped between two polls, the node counts it until it notices that no further poll
+ * comes, so a retry may succeed.
  */
 const OVER_SHARE_MAX_MS = 2_500;
 
@@ -79,8 +80,8 @@ export function nextPage(transport: Transport, query: WatchQuery, signal?: Abort
 }
 
 /**
- * Yields the events of a watch. `prepare` runs before the first request. Like the requests, it is retried while the
- * cluster is unreachable.
+ * Yields the events of a watch. `prepare` runs before the first request: a strongly consistent bucket uses it to make
+ * sure that the cluster knows the bucket as strongly consistent. Like the requests, it is retried during outages.
  */
 export async function* watchOf<Found extends object>(
   source: ValueSource<Found>,

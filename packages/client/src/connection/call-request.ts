@@ -45,9 +45,9 @@ export interface Asked<T> {
   readonly question: CallRequest<T>;
   readonly timeoutMs: number;
   /**
-   * Up to this many milliseconds in total, `timeoutMs` is extended by the time that a slow network takes, and by the
-   * time that the request is held back in the client. If this is missing or less than `timeoutMs`, the call gets no
-   * extension.
+   * The longest that the whole call may take. Within this limit, `timeoutMs` is extended by the time that a slow
+   * network takes, and by the time that the request is held back in the client. If this is missing or less than
+   * `timeoutMs`, the call gets no extension.
    */
   readonly limitMs?: number | undefined;
   /**
@@ -62,10 +62,11 @@ export interface Asked<T> {
 
 /**
  * Returns a put's message marked as a possible retry, so that the coordinator looks for an earlier attempt instead of
- * applying the write twice. The result also says how long ago the first attempt began, if that is known: the age in
- * `message`, which is 0 for a first attempt, plus `afterMs`. A strongly consistent bucket needs that age to tell
- * whether it may have dropped that attempt's receipt. Any message other than a put or delete with an idempotency key is
- * returned unchanged.
+ * applying the write twice. Any message other than a put or delete with an idempotency key is returned unchanged.
+ *
+ * The result also has the time since the first attempt began: the age in `message` (0 for a first attempt) plus
+ * `afterMs`. It has none if `message` is a retry of unknown age. A strongly consistent key drops old receipts, and uses
+ * that time to tell whether the first attempt's receipt could be among the dropped ones.
  */
 export function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;

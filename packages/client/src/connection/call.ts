@@ -30,13 +30,14 @@ export interface Dispatcher extends TokenSource {
   /** Starts a new call, which is not sent to any member in `tried`. */
   start<T>(asked: Asked<T>, settle: Settle<T>, tried: readonly Member[]): Call<T>;
   /**
-   * Reports that a call begins. Returns false if it must not be sent yet, because earlier writes of its key are pending
-   * at a slow member. The call's `resume` is called when they have ended.
+   * Reports that a call begins. Returns false if it is a write that must wait, because earlier writes of its key are
+   * pending at a slow member, and at another member it could become their sibling. The call's `resume` is called when
+   * they have ended.
    */
   begun(call: Call<unknown>): boolean;
   /**
-   * Reports that `member` has been given the request to send, so that overlapping writes of the same key can follow it
-   * there.
+   * Reports that `member` has been given the request to send. If it is a write, the key's further writes then go to the
+   * same member while it is in flight, because at another member they could become its siblings.
    */
   taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
@@ -161,10 +162,10 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Whether this is the read that begins an update. Such a read queues behind other updates of the key, at the owner
-   * that will do the write, so a short delay is normal. Unless the call has `hedgeMs`, the read is sent to a second
-   * member (hedged) only once that owner has been late for long enough to be judged slow, because only then do the
-   * writes move to another owner too.
+   * Whether this is the read that begins an update. It may queue behind other updates of the key, at the owner that
+   * will do the write, so a short delay is normal. A late response alone therefore does not make the client send it to
+   * a second member too (hedge it). The owner must have been judged slow, because only then do the writes move to
+   * another owner. If the program has set a fixed delay for hedging (`hedgeMs`), that applies instead.
    */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
@@ -183,9 +184,9 @@ export class Call<T> implements Waiter {
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
-    // If a request for a document was slow and needed fallbacks, the owner that served it has probably just been cut
-    // off by a network partition. That owner would wait for the other owners at each step before it uses a fallback, so
-    // mark it as slow, and prefer another owner.
+    // If a request for a document was slow and needed fallbacks, a network partition has probably just cut off the
+    // owner that served it from the other owners. That owner would wait for them in further requests too, before it
+    // uses a fallback. So mark it as slow, and prefer another owner.
     const hasFallbacks = this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0;
     if (hasFallbacks && this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.blame();
     const value = this.asked.question.accept(message);
@@ -233,8 +234,9 @@ export class Call<T> implements Waiter {
   abort(reason: unknown): void {
     const { kind } = this.#message;
     const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
-    // If the client uses a grant, tell the member to end the watch now, by sending it again with no waiting time.
-    // Otherwise the watch would count towards the user's limit of watches until its long poll times out (I1268).
+    // If the client uses a grant, tell the member that the watch has ended. The signal for that is a copy of the
+    // watch's message without a request ID, which is how `tell` sends it. Otherwise the watch would count towards the
+    // user's limit of watches until its long poll times out (I1268).
     if (!this.#settled && this.#message.kind === "client-watch" && isGrant(this.dispatcher.tokens.current ?? ""))
       this.#member?.tell({ ...this.#message, waitMs: 0 });
     this.fail(reason);
@@ -260,7 +262,10 @@ export class Call<T> implements Waiter {
     this.#member?.leave(this.sentMs);
   }
 
-  /** Sends the request to the next member that accepts it. */
+  /**
+   * Sends the request to the best member that has not been tried yet. If that member's connection is closed or its send
+   * queue is full, it tries the next. If no member is left, the call fails, unless a new token may help.
+   */
   #dispatch(leftMs: number): void {
     let full = false;
     const { trace, isUrgent } = this.asked;
@@ -277,10 +282,10 @@ export class Call<T> implements Waiter {
         return this.fail(new ValidationError("bad-parameter", NEEDS_UPGRADE));
       const result = member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
-        // Note which token the request was sent with (its `generation`) only if a connection has taken it. A call that
-        // finds no member left to try must still have the generation of the token that was rejected. If that token has
-        // failed many calls at once, the first of them discards it, and the others see from their old generation that
-        // they must not discard the new token too.
+        // Note which token the request was sent with (its `generation`). Do so only now that a connection has taken it,
+        // so that a call which finds no member left to try still has the generation of the rejected token. If one token
+        // has failed many calls at once, the first call discards it. The others then see that their generation is old,
+        // and do not discard the new token too.
         this.#token.generation = generation;
         this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
@@ -294,10 +299,10 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Handles a `send-again` response. The member has not executed the request, because that would do harm if it had been
-   * delayed until its client gave up, as a change of a bucket's settings would. The connection has already told that
-   * member that the call is still waiting. Only that member knows this, so the request is repeated at the same member
-   * if possible.
+   * Handles a `send-again` response, by which a member checks that a request is not an old one that was delayed in the
+   * network. Such a request could do harm, for example by undoing a later change of a bucket's settings, so the member
+   * has not executed it. The connection has already replied that the call is still waiting. Only that member has this
+   * proof, so the request is repeated there if possible.
    */
   #sendAgain(): void {
     if (this.#settled) return;
@@ -349,8 +354,9 @@ export class Call<T> implements Waiter {
    */
   #review(error: () => KvorumError): void {
     if (this.#settled) return;
-    // Wait for a new grant for at most three quarters of the call's remaining time. Some writes begin with a read that
-    // they can do without, and if the token function hangs during that read, they still need time for the write itself.
+    // Wait for a new grant for at most three quarters of the call's remaining time. This call may be a read that
+    // precedes a write, such as of the bucket's settings, and the write goes ahead even if the read is forbidden. So if
+    // the token function hangs, some time must be left for that write.
     const untilMs = this.latestMs - (this.latestMs - this.dispatcher.nowMs()) / 4;
     this.#token.review(this.isWatch, untilMs, (isNew) => {
       if (!isNew || !this.#mayRepeat) return this.fail(error());

@@ -37,7 +37,10 @@ import { KeepAlive } from "../base/waits/keep-alive.js";
 import { now, realNow } from "../base/waits/time.js";
 import type { CallRequest, Asked } from "./call-request.js";
 
-/** The requests that ask all partitions for a page. */
+/**
+ * The requests for a page of a list that covers all partitions. A node works on only a few of those at once, so a
+ * client that connects to URLs spreads them over its URLs when the usual one is busy.
+ */
 const LISTS: ReadonlySet<Message["kind"]> = new Set(["client-list", "client-entries", "client-conflicts"]);
 
 export interface ClientOptions {
@@ -92,8 +95,9 @@ const TIMEOUT_ROUND_TRIPS = 40;
 const TIMEOUT_GROWN_MAX_MS = 60_000;
 
 /**
- * A new client that uses TCP connects to up to `WARM_UP_MEMBERS` members before its first call. It waits at most this
- * long for their handshakes, and checks for them every `WARM_UP_LOOK_MS`.
+ * A new client that uses TCP connects to up to `WARM_UP_MEMBERS` members in advance, so that its first calls can go
+ * directly to their keys' owners. It waits at most this long for the handshakes, and checks for them every
+ * `WARM_UP_LOOK_MS`.
  */
 const WARM_UP_MS = 100;
 const WARM_UP_LOOK_MS = 2;
@@ -231,7 +235,7 @@ export class ClientSession implements Dispatcher {
     });
   }
 
-  /** Resolves when all connections have ended. Calls that still wait reject with a {@link ClosedError}. */
+  /** Closes all connections at once, without waiting for responses. Pending calls reject with a {@link ClosedError}. */
   async close(): Promise<void> {
     this.#end.abort();
     for (const stop of this.#stopListening) stop();

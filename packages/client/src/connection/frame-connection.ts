@@ -173,8 +173,9 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /**
-   * Whom the other side's TLS certificate names, or undefined if it has no trusted one. Read this only after the other
-   * side's handshake message has arrived, because the first result is cached.
+   * The role (member or client) and the names in the other side's TLS certificate, or undefined if it has no trusted
+   * one. Read this only after the other side's handshake message has arrived. Before that, TLS may not have the
+   * certificate yet, and the missing result would stay cached.
    */
   get certified(): Certified | undefined {
     this.#certified ??= certifiedBy(this.socket) ?? "nobody";
@@ -328,8 +329,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /**
-   * Returns the current send buffer, which is empty, to the pool. An oversized frame that was then rejected may have
-   * enlarged it, and the pool frees such a buffer.
+   * Returns the current send buffer to the pool, after the only frame for it was refused. That frame may have enlarged
+   * the buffer, and the connection would otherwise hold on to the memory although it has nothing to send.
    */
   #dropFilling(slab: Writer): void {
     this.#filling = undefined;

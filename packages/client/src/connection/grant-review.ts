@@ -7,9 +7,9 @@ import { isGrant } from "@kvorum/core/client";
 import { PATIENCE_MS, type Tokens } from "./tokens.js";
 
 /**
- * The rate limit for asking the token function for a new grant after `forbidden` errors. This many requests may follow
- * each other at once, and after that there is one in each `INTERVAL_MS`. The limit is reset when a call succeeds with a
- * new grant.
+ * The rate limit on calling the program's token function for a new grant after `forbidden` errors. It may be called
+ * this many times without a pause, and after that once in each `INTERVAL_MS`. The limit is reset when a request
+ * succeeds with a new grant.
  */
 const BURST = 3;
 const INTERVAL_MS = 1_000;
@@ -22,8 +22,9 @@ export interface Refused {
    */
   readonly asks: number;
   /**
-   * Whether the failed call keeps waiting while a rate limit delays asking the token function for a new grant. Watches
-   * do, because the `forbidden` error would end them. Other calls fail at once in that case.
+   * Whether the failed call keeps waiting while a rate limit delays asking the token function for a new grant. The long
+   * polls of watches and subscriptions do, because the `forbidden` error could end the watch or subscription. Other
+   * calls fail at once in that case.
    */
   readonly isPatient: boolean;
   readonly untilMs: number;

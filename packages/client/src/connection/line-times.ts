@@ -55,8 +55,8 @@ export class LineTimes {
   }
 
   /**
-   * Notes that a request occupies the bytes from `fromBytes` to `toBytes` of the connection's outgoing stream, so that
-   * a large one is known to be in transit.
+   * Notes that a request occupies the bytes from `fromBytes` to `toBytes` of the connection's outgoing stream. Only a
+   * large request is remembered, because a ping that is queued behind it may be late through no fault of the member.
    */
   sent(fromBytes: number, toBytes: number): void {
     if (toBytes - fromBytes >= TRANSFER_BYTES) this.#largeEndBytes = toBytes;
@@ -84,8 +84,10 @@ export class LineTimes {
 
   /**
    * Whether large values may still be in transit, so that responses are late although the member is healthy. Call this
-   * a few times a second. The progress of an upload cannot be observed, because the buffers of the system and of
-   * proxies accept it at once. So an upload is assumed to take as long as on the slowest supported connection.
+   * a few times a second, with the connection's totals of outgoing (`streamBytes`) and received bytes. `isInFrame`
+   * means that a response has arrived in part. The progress of an upload cannot be observed, because the buffers of the
+   * system and of proxies accept it at once. So an upload is assumed to take as long as on the slowest supported
+   * connection.
    */
   isBusy(nowMs: number, streamBytes: number, receivedBytes: number, isInFrame: boolean): boolean {
     const seen = this.#seen;
@@ -97,9 +99,9 @@ export class LineTimes {
     else if (!wasSending || confirmedBytes !== seen.confirmedBytes) this.#sendingSinceMs = nowMs;
     const arrived = receivedBytes - seen.receivedBytes;
     const hasMoved = arrived >= TRANSFER_BYTES || (arrived > 0 && (isInFrame || wasSending));
-    // If data has arrived, count the connection as busy for as long as one more WebSocket message takes on the slowest
-    // supported connection. That leaves time for the next piece of a large value, and for the requests that were queued
-    // behind that value.
+    // A large value arrives as several WebSocket messages of up to `PIECE_BYTES`. If such a transfer has made progress,
+    // count the connection as busy for as long as one more message takes on the slowest supported connection. That
+    // leaves time for the value's next message, and for the responses that were queued behind the value.
     if (hasMoved) this.#busyUntilMs = nowMs + PIECE_BYTES / SLOWEST_BYTES_PER_MS;
     const sentMs = (this.#sendingSinceMs ?? -Infinity) + unconfirmed / SLOWEST_BYTES_PER_MS;
     return nowMs < Math.max(this.#busyUntilMs, sentMs) + this.roundTripMs;

@@ -7,8 +7,9 @@ import type { Address } from "@kvorum/core/client";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 
 /**
- * If a new client has reached a cluster of only one node, how long each of its other seeds has to say whether it
- * belongs to a larger one. `connect` waits for all of them, so a seed that does not respond delays it by this long.
+ * How long a seed has to report its ring, when a new client has reached a cluster of only one node. That node may have
+ * lost its disk and started an empty cluster, so the client asks its other seeds for the real one. `connect` waits for
+ * all of them, so a seed that does not respond delays it by this long.
  */
 const ASK_MS = 1_000;
 

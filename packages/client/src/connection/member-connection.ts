@@ -90,11 +90,14 @@ export interface Waiter {
    * not also sent to a second member after a delay (hedged), and so would be stuck at a member that has become slow.
    */
   readonly needsCheck: boolean;
-  /** Whether the request is sent to another member if this member stops responding while others still do. */
+  /**
+   * Whether the connection gives up on the request if this member stops responding while others still do, so that it
+   * can be retried at another member before it times out.
+   */
   readonly isMovable: boolean;
   /**
-   * The offset in the connection's outgoing byte stream at which the request ends. The connection sets it, and learns
-   * from the response that the member has read the stream up to there.
+   * The offset in the connection's outgoing byte stream at which the request ends. The connection sets it. When the
+   * response arrives, the member must have read the stream up to there, which tells how much data is still in transit.
    */
   streamBytes: number;
   answered(message: Message): void;
@@ -136,9 +139,8 @@ export interface Ending {
 const SILENCE_MS = 500;
 /**
  * A member may die after it has responded to a ping. So while a request is pending, the client asks for another ping
- * whenever nothing has arrived for this long plus one round trip. That applies only if the client could act on the
- * result: the request is no long poll, and either the client knows another member, or the request may time out early
- * (`#isTimed`).
+ * whenever nothing has arrived for this long plus one round trip. It does not do so for long polls. If it knows no
+ * other member, it does so only for requests that give up early when pings go unanswered (`Waiter.isImpatient`).
  */
 const PING_AGAIN_MS = 150;
 /**
@@ -167,12 +169,14 @@ export class MemberConnection {
   #lastRead: number | undefined;
   readonly dialledMs: number;
   /**
-   * When the socket had opened and the handshake message was sent. The first round trip is measured from this moment.
+   * When the client's handshake message could leave: the later of the moments at which it was queued and at which the
+   * socket opened. The first round trip is measured from here, so it does not include the time to connect.
    */
   #openedMs: number;
   /**
    * The value of `Tokens.generation`, which counts discarded tokens, when this connection sent its token in the
-   * handshake. When the member accepts the handshake, this shows whether the accepted token is still the current one.
+   * handshake. If the counter is still the same when the member accepts the handshake, the client's current token is
+   * known to be valid (`Tokens.isProven`).
    */
   #generation = 0;
   #bytesSeen = 0;
@@ -312,8 +316,8 @@ export class MemberConnection {
   }
 
   /**
-   * Drains a connection that gets no further requests. Its watches and unsent requests move to another connection, and
-   * it closes once all other requests have their responses.
+   * Drains a connection that gets no further requests. It moves the watches and unsent requests to another connection,
+   * and closes this one if no other request is pending. Call it periodically until the connection has closed.
    */
   closeIfDone(): void {
     this.resumeHeld();
@@ -386,7 +390,8 @@ export class MemberConnection {
     const isQuiet = quietMs >= PING_AGAIN_MS + roundTripMs;
     if (isQuiet && this.#waiters.matching((waiter) => this.#isTimed(waiter)).length > 0) promptness.doubt();
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
-    // A request may have good reasons to wait at its member, so only a ping can tell a busy member from a dead machine.
+    // Judge the member by its unanswered pings, and not by its late requests. A healthy member may take long for a
+    // request, for example while it waits for other replicas, but it responds to a ping at once.
     const isUnanswered = promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
     const isSilent = isUnanswered && quietMs >= silenceMs;
     const dueMs = isBusy ? -Infinity : nowMs - roundTripMs;
@@ -400,7 +405,8 @@ export class MemberConnection {
   }
 
   /**
-   * Gives up on the requests that may move to another member, because this member does not respond to pings. The
+   * Called when this member responds to no ping, while others do. It tells each pending request that can be retried
+   * elsewhere (`isMovable`) that it was lost and may have arrived, so that its call need not wait for the timeout. The
    * connection stays open, in case the cause is only a large response on a slow network.
    */
   #giveUpMovable(): void {

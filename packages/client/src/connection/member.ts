@@ -50,8 +50,8 @@ const BUSY_PENDING = 8;
 export class Member {
   #connection: MemberConnection | undefined;
   /**
-   * Connections that get no new requests. Their watches and unsent requests move to another connection, and they stay
-   * open until their other requests have ended.
+   * Connections that were replaced, for example to present a new token, and get no new requests. Their watches and
+   * unsent requests move to another connection, and they stay open until their other requests have ended.
    */
   readonly #retired = new Set<MemberConnection>();
   /**
@@ -76,16 +76,16 @@ export class Member {
   lastTurn = 0;
   /**
    * A random number that gives this client a fixed order of preference among the members. The router uses it to choose
-   * among URLs, and among the owners for reads while the client is busy. It differs between clients, so together they
-   * use all members equally.
+   * among equally good URLs, and among the owners for reads while the client is busy. It differs between clients, so
+   * together they use all members equally.
    */
   readonly lot = Math.random();
   #refusedUntilMs = 0;
   readonly promptness: Promptness;
   /**
-   * Requests that are held back until the member has responded to a ping, which shows whether it has become slow, or
-   * until a short wait for that has passed. Later requests are held here too, even if they need no ping, so that they
-   * do not overtake the earlier ones.
+   * Requests that are held back until the member has responded to a ping, or a short wait for that has passed. They are
+   * mostly writes, which would be stuck at this member if it has become slow unnoticed. Requests that need no ping
+   * queue behind them, so that they do not overtake them.
    */
   #unchecked: Waiter[] = [];
   #isReleasing = false;
@@ -185,8 +185,8 @@ export class Member {
   }
 
   /**
-   * Whether the connection has requests that are not sent yet, so that a further request could be sent together with
-   * them.
+   * Whether the connection has requests that are not sent yet. The router then prefers this member for a further read,
+   * which can be sent together with them.
    */
   get isGathering(): boolean {
     return this.#connection?.isGathering === true;
@@ -227,8 +227,9 @@ export class Member {
   }
 
   /**
-   * Like {@link MemberConnection.request}, but connects first if necessary. The request may first be held back until
-   * the member has responded to a ping. During a URL's backoff, no connection is opened and the result is `closed`.
+   * Like {@link MemberConnection.request}, but connects first if necessary. The request may first be held back until a
+   * ping has shown whether the member has become slow, so that it can still go to another. If the address is a URL and
+   * is in its backoff after a failure, no connection is opened and the result is `closed`.
    */
   request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
     if (this.#mustCheck(waiter)) return this.#hold(waiter);
@@ -259,7 +260,11 @@ export class Member {
     this.#connection?.resumeHeld();
   }
 
-  /** Releases the requests that are waiting for the response to a ping, so that they choose a member again. */
+  /**
+   * Lets the requests that were held back for the response to a ping choose a member again, and be sent. It is called
+   * when the ping has shown whether this member is slow, when the wait for that is over, or when a web page is hidden
+   * or unloaded.
+   */
   releaseUnchecked(): void {
     this.#isReleasing = true;
     for (const each of this.#unchecked.splice(0)) each.resume();

@@ -1,7 +1,7 @@
 /**
- * Routes the writes of one key that overlap in time to the same member, if possible. A write with the option `own` is
- * meant to replace this client's earlier writes of the key. If it went to another coordinator, which may not have
- * received those yet, it could become their sibling instead.
+ * Routes the writes of one key that overlap in time to the same member, if possible. A write is often meant to replace
+ * this client's earlier writes of the key, whose contexts it cannot have while they are in flight. If it went to
+ * another coordinator, which may not have received those writes yet, it could become their sibling instead.
  */
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -60,7 +60,8 @@ export class OverlappingWrites {
 
   /**
    * Registers a write of `key`. Returns false if it must wait, because earlier writes of the key are pending at a slow
-   * member. The write's `resume` is called when those have ended, and the write can then go to another member.
+   * member: it should not follow them there, and at another member it could become their sibling. The write's `resume`
+   * is called when those have ended, and it can then choose a member freely.
    */
   begin(key: number, write: Write): boolean {
     const writes = this.#keys.get(key);

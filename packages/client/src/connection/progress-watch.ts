@@ -40,8 +40,9 @@ export class ProgressWatch {
   }
 
   /**
-   * Returns the reason to close the connection, as a text for people, or undefined if there is none. `waiting` means
-   * that bytes are queued to be sent. `awaitedMs` is how long a response may take, or 0 if none is expected.
+   * Returns the reason to close the connection, as a text for people, or undefined if there is none. `dialling` means
+   * that the socket is still connecting, and `waiting` that bytes are queued to be sent. `sentBytes` is the total that
+   * the socket has sent so far. `awaitedMs` is how long a response may take, or 0 if none is expected.
    */
   check(nowMs: number, dialling: boolean, waiting: boolean, sentBytes: number, awaitedMs: number): string | undefined {
     const {

@@ -98,13 +98,14 @@ export class RawClient implements Transport {
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /**
    * A random partition by which all watches of this client are routed. Over TCP they then go to one member, the first
-   * available owner of that partition, which can share reads between them. Another partition is drawn after a watch's
-   * request has failed, unless its caller has aborted it.
+   * available owner of that partition, which reads a changed key only once for all its watches. Another partition is
+   * drawn after a watch's request has failed, unless its caller has aborted it.
    */
   #watchPartition: number | undefined;
   /**
-   * The time, by `now()`, until which watches pause after an `unauthorized` error, as when the user is signed out. It
-   * is set only if the client has a token function, which each new attempt would call.
+   * The time, by `now()`, until which watches pause after an `unauthorized` error, as when the user is signed out. The
+   * pause keeps their retries from calling the program's token function again and again, so a client without such a
+   * function never sets it.
    */
   #signInDueMs = 0;
 
@@ -198,8 +199,8 @@ export class RawClient implements Transport {
       );
       const ended = writing.catch(() => {});
       this.#batched.set(hash, ended);
-      // The extra `then` removes the entry only after the writes that wait for this put have been sent, so that a new
-      // write of the key cannot overtake them.
+      // Later writes of this key find `ended` in `#batched`, and are sent when it resolves. The empty `then` delays the
+      // entry's removal by one microtask, until they have been sent, so that a still newer write cannot overtake them.
       void ended.then().then(() => this.#batched.delete(hash));
       return writing;
     });
@@ -229,9 +230,9 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Waits for the next page of changes. All watches of this client normally use the same member, which can then share
-   * reads between them. They choose a member anew after a request has failed, or if that member becomes slow or is
-   * disconnected.
+   * Waits for the next page of changes. All watches of this client normally use the same member, which then reads a
+   * changed key only once for all of them. They choose a member anew after a request has failed, or if that member
+   * becomes slow or is disconnected.
    */
   async watch(query: WatchQuery, options: CallOptions = {}): Promise<ChangePage> {
     const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
@@ -404,7 +405,7 @@ export class RawClient implements Transport {
     await this.session.warmUp();
   }
 
-  /** Resolves when all connections have ended. Calls that still wait reject with a ClosedError. */
+  /** Closes all connections at once, without waiting for responses. Pending calls reject with a ClosedError. */
   async close(): Promise<void> {
     return this.session.close();
   }
@@ -472,7 +473,7 @@ export class RawClient implements Transport {
 
 /**
  * Shortens a key's hash to 30 bits, for the `Map` of writes in flight, because a small integer is the cheapest key for
- * a `Map`.
+ * a `Map`. Two keys with the same result do no harm, because it only affects where and when their writes are sent.
  */
 function writtenKeyOf(hash: bigint): number {
   return low32(hash) >>> 2;

@@ -24,23 +24,26 @@ const PREFERENCE = 16;
 const LOAD_OF_RANK = 1_000_000;
 /**
  * The client keeps sending successive reads to the same member, so that they share messages, only until that member has
- * this many pending requests. It then chooses anew and prefers a less loaded owner, so that several members work in
+ * this many pending requests. It then prefers an owner that has fewer than this many, so that several members work in
  * parallel.
  */
 const SHARED_LOAD_MAX = 32;
 /**
- * Once the client has `SHARED_LOAD_MAX` requests pending at the member that it reads from, it counts as busy for this
- * many further choices of a member for reads. While busy, it fills the owners with reads one after another, instead of
- * spreading them evenly. A member that works without pauses needs less time for each read (`chooseReader`).
+ * For how many choices of a member for a read the client counts as busy, after it has had `SHARED_LOAD_MAX` requests
+ * pending at one member. A busy client sends its reads to one owner until that has this load, and only then to the
+ * next. It does not spread them evenly, because a member that works without pauses needs less time for each read.
  */
 const BUSY_MESSAGES = 64;
-/** A client with URLs sends a list to another one if this many requests are pending at its usual one. */
+/**
+ * Once this many requests are pending at the URL that a client normally uses, it sends its requests for pages of lists
+ * to the least busy of its connected URLs. A node assembles only a few such pages at once.
+ */
 const LISTS_LOAD_MAX = 8;
 
 export class Router {
   readonly #members = new Map<Address, Member>();
   #ring: RingCache | undefined;
-  /** The owners of each partition, in the ring's order. Filled when a partition is first used. */
+  /** The owners of each partition, in the order of its preference list. An entry is filled at its first use. */
   #owners: (readonly Member[] | undefined)[] = [];
   /**
    * All known members and seeds. They serve a request if none of its owners can, because each accepts any request and
@@ -101,10 +104,11 @@ export class Router {
   }
 
   /**
-   * Chooses the member for a request that should keep going to one owner, such as a document's or a write of a strongly
-   * consistent key, which the other owners would only forward to it. It takes the first connected owner that is not
-   * slow and has not just rejected a request, however busy that is. If all are slow, it takes the least slow one, and
-   * if no owner qualifies, {@link choose} decides. If an owner is skipped by mistake, the cost is one extra hop.
+   * Chooses the member for a request that one owner of the partition should serve, because the other owners would only
+   * forward it there. Writes of documents and of strongly consistent keys are such requests. It takes the first
+   * connected owner that is not slow and has not just rejected a request, however busy that is. If all are slow, it
+   * takes the least slow one, and if no owner qualifies, {@link choose} decides. Choosing the wrong owner only costs
+   * one extra hop.
    */
   chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
     let best: Member | undefined;
@@ -153,8 +157,9 @@ export class Router {
   }
 
   /**
-   * Like {@link chooseUrl}, but for a page of a list that covers all partitions. A node collects only a few of those at
-   * once. So while the usual URL is busy, this takes the connected one with the fewest pending requests.
+   * Like {@link chooseUrl}, but for a page of a list that covers all partitions. A node assembles only a few such pages
+   * at once. So while the URL that `chooseUrl` picks is busy, this connects to the others too, and takes the connected
+   * one with the fewest pending requests.
    */
   chooseUrlForList(tried: readonly Member[]): Member | undefined {
     const usual = this.chooseUrl(tried);
@@ -186,9 +191,9 @@ function rankOf({ promptness }: Member): number {
 }
 
 /**
- * How slow a member is, for choosing a partition's first owner: its `Promptness.rank` if it has been judged slow, and
- * otherwise 0. A member that is only late with a response counts as 0, because it still acts as the first owner, so the
- * other owners would forward requests to it anyway.
+ * How slow a member is, for choosing the one owner that should coordinate a partition's strongly consistent keys and
+ * documents. It is the member's `Promptness.rank` (higher is worse) if it has been judged slow, and otherwise 0. A
+ * member that is only late with a response keeps that role, so the other owners would forward requests to it anyway.
  */
 function slownessOf({ promptness }: Member): number {
   return promptness.isSlow ? promptness.rank : 0;

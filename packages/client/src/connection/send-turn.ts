@@ -47,7 +47,8 @@ export class SendTurn {
     const flushes = this.#flushes;
     this.#flushes = [];
     this.#isScheduled = false;
-    // A flush that is requested during this loop is not run by it, but schedules a new call of this function.
+    // Each `flush` makes one connection write its queued frames to its socket. One that is added during this loop is
+    // not run by it, but schedules a new call of this function.
     for (const flush of flushes) flush();
     if (this.#before.length > 0) this.#schedule();
   };

@@ -9,8 +9,8 @@ import { Writer, type TextCodec } from "@kvorum/core/client";
  */
 export const SLAB_BYTES_FULL = 128 * 1024;
 /**
- * The initial size of a send buffer (slab). It starts small and grows, because one change may send a short frame to
- * thousands of watchers at once, each on its own connection.
+ * The initial size of a send buffer (slab). It starts small and grows, because a node may need thousands of buffers at
+ * once: when a watched key changes, it sends a short frame on the connection of each client that watches the key.
  */
 const SLAB_BYTES_FIRST = 1024;
 /**

@@ -40,7 +40,7 @@ export class Tokens {
   generation = 0;
   /**
    * Whether a member has accepted the current token in a handshake. If so, a later rejection probably means that the
-   * token has expired, so a watch asks for a new one at once.
+   * token has expired. A watch then asks for a new token without a pause, even if it has renewed its token before.
    */
   isProven = false;
   /** The error of the token function, if it has failed since it last returned a token. */
@@ -51,17 +51,20 @@ export class Tokens {
    */
   otherUser: string | undefined;
   /**
-   * How many times the program's token function has been called. A request notes this number when it begins, to tell
-   * later whether a grant was fetched since.
+   * How many times the program's token function has been called. A request notes this number when it begins. If it then
+   * fails with `forbidden`, the number shows whether a grant has been fetched since, or whether to ask for a new one.
    */
   asks = 0;
   /**
-   * The sequence number of the latest call of the token function that has returned a token. The first call has the
-   * number 1. If this field is higher than `asks` was when a request began, there is no need to fetch a new grant after
-   * that request's `forbidden` error.
+   * The sequence number, counted from 1, of the latest call of the token function that has returned a valid result. If
+   * it is higher than `asks` was when a request began, a grant has been fetched since. That grant is recent enough, so
+   * the client does not fetch another if the request fails with `forbidden`.
    */
   answered = 0;
-  /** The user that this client belongs to: the `sub` claim of its first grant. */
+  /**
+   * The user that this client belongs to: the `sub` claim of the first grant that its token function has returned. It
+   * stays undefined for a client with a fixed token.
+   */
   user: string | undefined;
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
@@ -171,8 +174,9 @@ export class Tokens {
 }
 
 /**
- * Reads a grant's user, without verifying the signature. `rights` is a text for comparisons, which differs between two
- * grants if they may allow different things. A token that is not a grant has no user.
+ * Reads the claims of a grant, without verifying its signature. `user` is undefined for a token that is not a grant.
+ * `rights` joins the ID of the signing key, the permissions and the limits into one text, so that a comparison shows
+ * whether a new grant may allow other things than the current one.
  */
 function claimsOf(grant: string): { readonly user: string | undefined; readonly rights: string } {
   const [head = "", body = ""] = grant.split(".");

@@ -46,9 +46,9 @@ export async function repaired<T>(
   await checkResult(codec, undefined, undefined, next);
   const valid = await encoded(codec, next, version);
   const shown = await accepted(codec, { bytes: valid, contentType }, deadline);
-  // Put back the stored fields that the schema hides or that the update's function has not changed, as an update of a
-  // valid value does, because another version of the program may need them. A field is put back only if the schema's
-  // output for the value stays the same with it.
+  // Encoding through the schema may have dropped stored fields that it does not know, or converted fields that the
+  // update's function has not changed. Put their stored values back, because another version of the program may need
+  // them. A field is put back only if the value, when it is decoded through the schema, stays the same with it.
   const exact = aidsOf(unchecked).exact as ExactFormat;
   const result = exact.decode(valid);
   const readsTheSame = async (): Promise<boolean> =>

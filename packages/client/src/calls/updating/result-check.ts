@@ -50,7 +50,8 @@ function kindOf(value: unknown): string {
 async function isUnchanged<T>(codec: Codec<T>, { bytes, contentType }: Held, given: T): Promise<boolean> {
   try {
     // If the argument was decoded through a schema, compare it with the copy of the schema's output that was made then.
-    // Decoding again would generate new random defaults.
+    // Decoding again could give another value, because a schema may fill in missing fields with random ones, such as
+    // IDs.
     const reading = originOf(given)?.reading;
     if (reading !== undefined) return same(reading.shown, given);
     const before = await codec.decode(new Uint8Array(bytes), { contentType });

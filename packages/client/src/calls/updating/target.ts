@@ -27,8 +27,9 @@ export interface Held {
 export type Initial = () => Held | Promise<Held>;
 
 /**
- * The new value of a key. If the key had no value, `initial` is the initial value from which the new one was made. A
- * merge uses that as the ancestor of the written value.
+ * The new value of a key. If the key had no value, `initial` is the encoded option `initial`, from which the update has
+ * started instead. If another client creates the same document concurrently, the merge uses it as the ancestor of this
+ * value, to tell what the update has changed.
  */
 export type Changed = Held & { readonly initial?: Uint8Array | undefined };
 
@@ -48,8 +49,9 @@ export interface Target<T> {
    */
   readonly needsOutput?: boolean;
   /**
-   * Set if the update's function is the client's own, as when it implements a patch or a touch as an update. The
-   * function's result is then not checked for the mistakes that programs make (result-check.ts).
+   * Set if the update's function is written by this library and not by the program, as when a patch or `touch` is
+   * implemented as an update. Its result is then not checked for mistakes such as returning a number in place of the
+   * modified object (result-check.ts).
    */
   readonly isOfClient?: boolean;
   decoded(held: Held, deadline: Deadline): T | Promise<T>;
@@ -88,15 +90,15 @@ export interface Requests {
    */
   readonly merges?: boolean;
   /**
-   * Returns the value from which this object's update starts if the key has none. It applies even if the update shares
-   * the read and the write of an older update, which sends them through its own `Requests` object.
+   * Returns the value from which the update starts if the key has none (the option `initial`). Each update uses its
+   * own, even if it shares the read and the write of an older update.
    */
   readonly initial?: Initial | undefined;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /**
    * Called after a member has rejected the update's read or write as invalid. Returns true if the next attempt will
-   * send it in a different way, such as without reserving the key through a transaction, so that the updates should be
-   * retried instead of failing.
+   * send it in a different way, so that the updates should be retried instead of failing. For example, a strongly
+   * consistent update that has used a transaction to hold off other writers falls back to an ordinary read and put.
    */
   yields?(): boolean;
   /**
@@ -107,8 +109,9 @@ export interface Requests {
 }
 
 /**
- * The state from which queued updates start. It has the key's value, from a read or a write that happened after those
- * updates were called, and the function that writes their result.
+ * The state from which queued updates start: the key's value, and the function that writes their result. The value
+ * comes from a read or a write that happened after those updates were called, so that they see the writes that had
+ * finished before their call.
  */
 export interface Base {
   readonly held: Held | undefined;

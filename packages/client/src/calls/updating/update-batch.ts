@@ -53,7 +53,8 @@ export class UpdateBatch {
       // which that caller has not seen.
       const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
       // One write will contain all updates of the batch. So if the key was missing, carry along the initial value from
-      // which the first update started: a merge uses that as the ancestor of the written value.
+      // which the first update started. If another client creates the same document concurrently, the merge compares
+      // the written value with that one, to tell what these updates have changed.
       const { bytes, contentType, initial = this.held?.initial } = tried;
       this.held = { bytes, contentType, initial, version, expires: this.#expiry.expires };
       update.waitsFor = "write";

@@ -20,7 +20,7 @@ import { sharedBy, type Update } from "./update.js";
 type Line = Update<unknown>[];
 
 export class UpdateLines {
-  /** The queue of each key that has updates, by the key's name. */
+  /** The queue of each key that has pending updates, by a string that identifies the key and its bucket. */
   readonly #lines = new Map<string, Line>();
 
   update<T, Result>(update: Update<T, Result>, name = nameOf(update.target.name, update.key)): Promise<Result> {
@@ -48,11 +48,11 @@ export class UpdateLines {
       try {
         await round(first, updates);
       } catch (error) {
-        // If the read or the write was rejected as invalid, for example as too large, do not fail all updates that
-        // shared it. This does not apply to updates whose function must not run a second time (`runsOnce`). If the
-        // request was sent as a transaction that reserves the key against other writers, the cause may be a
-        // transaction's lower size limit, and the updates are retried without a reservation. Or the cause may be just
-        // one of the updates, and then they are retried one by one.
+        // If the read or the write was rejected as invalid, for example as too large, a retry can help in two cases.
+        // The request may have been sent as a transaction, to hold off other writers, and have exceeded a transaction's
+        // lower size limit. It is then retried as an ordinary request (`yields`). Or just one of several updates may be
+        // the cause, so they are retried one by one. Updates whose function must not run a second time (`runsOnce`) are
+        // never retried here.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {

@@ -162,9 +162,9 @@ export class Update<T, Result = unknown> {
 
 /**
  * Returns the deadline for a request that several updates share: slightly before the latest of their deadlines, so that
- * the last of them gets the cluster's reason for a failure instead of its own timeout. Aborting one update must not
- * fail the others, so its signal aborts the request only if it is alone in it, and its write is unconditional
- * (`runsOnce`).
+ * the last of them gets the cluster's reason for a failure instead of its own timeout. The deadline normally has no
+ * abort signal, because aborting one update must not fail the others. It has the update's signal only if there is just
+ * one update, and its write is unconditional (`runsOnce`).
  */
 export function sharedBy(updates: readonly Caller[]): Deadline {
   const { deadline, requests } = updates.reduce((last, each) =>
