@@ -9,8 +9,8 @@ type Connect = () => Client | Promise<Client>;
 
 export interface AdapterOptions {
   /**
-   * The client to use: a connected, embedded or fake one, or a promise of one, or a function that returns one. The
-   * adapter never closes it.
+   * The client to use, such as one from `connect` or the tests' `openFake`, or a promise of a client, or a function
+   * that returns one. The adapter never closes it.
    *
    * If the promise rejects because `connect` has failed, later calls repeat that `connect`. A function is called when
    * the adapter is first used, and again at later uses until it has succeeded.
@@ -26,8 +26,8 @@ export interface AdapterOptions {
 }
 
 /**
- * The pending or successful result of each function that provides a client, so that adapters which were given the same
- * function share one client.
+ * For each function that was passed as an adapter's option `client`: the promise of the client that it has returned. So
+ * adapters with the same function share one client. A promise that rejects is removed, so that it can be retried.
  */
 const attempts = new WeakMap<Connect, Promise<Client>>();
 

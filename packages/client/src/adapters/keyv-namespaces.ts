@@ -18,12 +18,12 @@ export function markOf(namespace: string | undefined): string {
 }
 
 /**
- * Whether a value belongs to a namespace other than `namespace`, according to the mark (the hash of a namespace) in its
- * content type. `prefix` is what the keys of `namespace` begin with.
+ * Whether a value belongs to a Keyv namespace other than `namespace`, according to the mark (the hash of a namespace)
+ * in its content type. `prefix` is what the keys of `namespace` begin with.
  *
- * If a key with that prefix belongs to another namespace, that can only be a longer one, as `a:b:c` may belong to `a:b`
- * instead of `a`. Any other mark on such a key is ignored, because it was put there by an adapter that two Keyv
- * instances shared, and that could not tell their calls apart.
+ * A key with that prefix can belong to another namespace only if that has a longer name, as `a:b:c` may belong to `a:b`
+ * instead of `a`. Any other mark on such a key is wrong, and is ignored. It comes from an adapter that two Keyv
+ * instances have shared, and that took one's write for the other's.
  */
 export function isForeign(key: string, { contentType }: Stored, namespace: string, prefix: string): boolean {
   if (!contentType.includes(MARK) || contentType.endsWith(markOf(namespace))) return false;

@@ -12,8 +12,9 @@ const TEXT_TYPE = "text/plain; charset=utf-8";
 const CLONE_TYPE = "application/x-v8-serialized";
 
 /**
- * Converts a Keyv value into the bytes and the expiry to write. Returns undefined if the value has already expired.
- * `mark` is the suffix for the content type that identifies the namespace, or empty.
+ * Converts a value that the library Keyv stores into the bytes and the expiry to write. Returns undefined if the value
+ * has already expired (`ttlMs` is negative). `mark` is a suffix for the content type that identifies the value's Keyv
+ * namespace, or empty.
  */
 export function draftOf(value: unknown, ttlMs: number | undefined, mark: string): Draft | undefined {
   if (ttlMs !== undefined && ttlMs < 0) return undefined;
@@ -22,9 +23,9 @@ export function draftOf(value: unknown, ttlMs: number | undefined, mark: string)
       ? { value: utf8(value), contentType: TEXT_TYPE + mark }
       : { value: serialize(value), contentType: CLONE_TYPE + mark };
   if (ttlMs === undefined) return stored;
-  // A TTL does not depend on this machine's clock, but counts only whole seconds. So send a TTL if the value itself
-  // contains its exact expiration time, which `valueIn` checks at each read. Otherwise send the exact expiration time
-  // to the cluster.
+  // Prefer a TTL to an expiration time, because it does not depend on this machine's clock. But a TTL is rounded up to
+  // whole seconds. So use it only if the value contains its exact expiration time, by which `valueIn` hides an expired
+  // value until the cluster removes it.
   const isExact = endOf(value) !== undefined;
   return { ...stored, ...(isExact ? lasting(Math.max(1, ttlMs / 1000)) : until(Date.now() + ttlMs)) };
 }

@@ -41,7 +41,10 @@ interface Applied {
 }
 
 export class PlainBucket {
-  /** The ordinary typed bucket, through which the adapters read, list and watch. Writes go through `write` instead. */
+  /**
+   * The bucket object of the client's public API, through which the adapters read, list and watch. Their writes go
+   * through this class's `write` instead, which combines several changes of a key.
+   */
   readonly bucket: Bucket<Stored> | ConsistentBucket<Stored>;
   readonly #registers: Registers<Stored>;
   readonly #versions: Versions<Stored>;
@@ -71,8 +74,8 @@ export class PlainBucket {
   ) {
     const { name, transport } = registers;
     const options = { ...registers.options, resolve };
-    // Suppress the warning that a client prints when it resolves by last write wins in a bucket that keeps siblings.
-    // Each write of an adapter replaces the siblings that it has read, so none accumulate.
+    // Suppress the warning that a client prints when it resolves by last write wins in a bucket that keeps siblings. An
+    // adapter reads before each put, and replaces the siblings that it has found, so they do not accumulate.
     const advice = new LwwAdvice(transport);
     advice.waive(name);
     this.#registers = registers;
@@ -98,8 +101,8 @@ export class PlainBucket {
   }
 
   /**
-   * Applies the changes in their order, and writes the result. A change that throws or is too large is skipped, and its
-   * error is returned. Nothing is written if no change has an effect.
+   * Applies several queued writes of one key (`changes`) in their order, and stores only the final result. A change
+   * that throws or is too large is skipped, and its error is returned. Nothing is written if no change has an effect.
    */
   write(key: string, changes: readonly Change[]): Promise<Applied> {
     return this.isConsistent ? this.#writeRegister(key, changes) : this.#writeVersion(key, changes);
@@ -130,8 +133,9 @@ export class PlainBucket {
 
   async #writeVersion(key: string, changes: readonly Change[]): Promise<Applied> {
     const versions = this.#versions;
-    // Read first, unless all changes are deletes. A put without the context of a read would not replace the values that
-    // other processes have written, and would become their sibling.
+    // Read first, because a put without the context of a read would become a sibling of the stored values instead of
+    // replacing them. If all changes are deletes (undefined), skip that: a delete without a context removes all
+    // versions that the cluster finds.
     const read = changes.some(Boolean) ? await versions.read(key, NO_OPTIONS) : undefined;
     const applied = this.#apply(changes, read && (await versions.resolvedOf(key, read, this.resolve))?.found);
     const { draft, isChanged } = applied;

@@ -148,7 +148,10 @@ export class PlainStore {
     });
   }
 
-  /** Ends the watches, and waits for the writes that have begun. The program may close the client then. */
+  /**
+   * Ends the watches, and waits for all writes that are running or queued, so that the program may then close the
+   * client.
+   */
   async finish(): Promise<void> {
     for (const ending of this.#watches) ending.abort();
     await this.#writesEnded();

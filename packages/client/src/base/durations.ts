@@ -6,8 +6,8 @@ import { parseDuration, parseLifetime } from "@kvorum/core/client";
 import { ValidationError } from "./errors.js";
 
 /**
- * A number in the unit that the option names, or a text with its own unit, such as `"200ms"`, `"90s"`, `"1h30m"` or
- * `"7d"`.
+ * A length of time: a text with a unit, such as `"200ms"`, `"90s"`, `"1h30m"` or `"7d"`, or a number. The number's unit
+ * depends on the option: a value's `ttl` counts seconds, for example, and a `timeout` milliseconds.
  */
 export type Duration = number | string;
 

@@ -24,8 +24,8 @@ import type { Sibling } from "./results/sibling.js";
  * - `unresolved`: the program read siblings as if they were one value.
  * - `bad-value`: the codec rejected the value.
  * - `resolver-failed`: the resolver threw an error, or returned undefined or a promise.
- * - `context-used`: a different save of the document has already used this context.
- * - `session-not-met`: no reachable replica has everything that this session has seen.
+ * - `context-used`: a different put of the document has already used this context, which serves only one put.
+ * - `session-not-met`: no reachable replica has all that a client from `kv.session()` has read or written of the key.
  * - `cluster-changed`: only nodes of another cluster respond, as after a restore. Connect again.
  * - `subscription-restarted`: a subscription is about to deliver all keys again. Only its `onError` gets this.
  * - `lock-lost`: a lock was lost (this is the reason of its `signal`), or its `ttl` was too short to acquire it.
@@ -52,7 +52,10 @@ export interface KvorumErrorDetails {
    */
   readonly effect?: Effect;
   readonly cause?: unknown;
-  /** The trace of the request, if the call had the option `explain` and a node responded. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`
+   * and a node responded.
+   */
   readonly trace?: Trace | undefined;
   readonly issues?: readonly Issue[] | undefined;
 }
@@ -73,7 +76,10 @@ export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
   readonly code: KvorumErrorCode;
   readonly effect: Effect;
-  /** The trace of the request, if the call had `explain: true` and a node responded. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`
+   * and a node responded.
+   */
   declare readonly trace?: Trace;
   /**
    * The problems that the client's schema or the cluster has found in a written value, each with the JSON Pointer of
@@ -149,12 +155,13 @@ export class TimeoutError extends KvorumError {
   readonly waitedFor: Wait;
 
   /**
-   * `wait` is either what the call was waiting for, or a custom message. With a message, `waitedFor` is `write` if the
-   * `effect` is `unknown`, and otherwise `read`.
+   * `wait` is either what the call was waiting for, or a custom error message. A message does not say what to put in
+   * `waitedFor`, so that is then `write` if a write may have taken effect (`effect` is `unknown`), and otherwise
+   * `read`.
    */
   constructor(
     wait: Wait | (string & {}),
-    /** The timeout of the whole call, in milliseconds. */
+    /** The timeout that has passed, in milliseconds. */
     readonly timeoutMs: number,
     details: KvorumErrorDetails = {},
   ) {
@@ -190,8 +197,8 @@ export class ValidationError extends KvorumError {
 
 /**
  * The condition (`ifVersion` or `ifAbsent`) of a write to a strongly consistent bucket did not hold. It is also thrown
- * if a write is based on a read that can no longer be used, so that the program must read again. Nothing was written,
- * and no attempt of this write will take effect later.
+ * for a put whose context is outdated and that needs the value from that read, which this process does not remember.
+ * The program must then read again. Nothing was written, and no attempt of this write will take effect later.
  */
 export class ConditionFailedError extends KvorumError {
   override readonly name = "ConditionFailedError";
@@ -243,16 +250,16 @@ export interface Unmerged {
   /** The paths that could not be merged. It is empty if the resolver did not try to merge. */
   readonly paths: readonly UnmergedPath[];
   /**
-   * The merged value, without the parts that are listed in `paths`. No schema has checked it. It is undefined if
-   * nothing was merged.
+   * The merged value, without the parts that are listed in `paths`. No schema has checked it. It is undefined if the
+   * resolver did not try to merge, or if the conflict is about the value as a whole.
    */
   readonly merged: unknown;
 }
 
 /**
- * The key has several versions, and the resolver leaves the choice to a person, or the codec rejects their merged
- * value. Choose or merge the versions, then `put` the result with `context`. `bucket.isConflict(error)` gives a caught
- * error the type of the bucket's values.
+ * The key has several versions, and the resolver (the function that merges them) has left the choice to a person, or
+ * the codec rejects their merged value. Choose or merge the versions, then `put` the result with this error's
+ * `context`. `bucket.isConflict(error)` narrows a caught error to this class, typed for that bucket's values.
  */
 export class ConflictError<T = unknown> extends SiblingsError<T> implements Unmerged {
   override readonly name = "ConflictError";

@@ -1,4 +1,4 @@
-/** Where a client keeps its local copy and its unsent changes (docs/guide/offline.md). */
+/** The interface to the device's storage that a client needs in order to work offline (docs/guide/offline.md). */
 
 /**
  * A key-value store on the device, in which a client with the option `offline` keeps its local copy of documents and
@@ -27,8 +27,8 @@ export const ON_CLEARED: unique symbol = Symbol.for("kvorum.offline.on-cleared")
 export const ENTRIES: unique symbol = Symbol.for("kvorum.offline.entries");
 
 /**
- * A key with its value. The value is undefined if the key has none, for example because it was deleted after it was
- * listed.
+ * A key of an offline store, with its value. The value is undefined if the key has none, for example because it was
+ * deleted after it was listed.
  */
 export type Entry = readonly [key: string, bytes: Uint8Array | undefined];
 
@@ -39,8 +39,8 @@ export interface OwnStore extends OfflineStore {
    */
   [ENTRIES]?(prefix: string): Promise<readonly Entry[]>;
   /**
-   * Registers a `listener` that is called when the system has removed all keys, as a browser does if it runs short of
-   * space.
+   * Registers a `listener` that is called when all keys have been removed from outside the client, as a browser may do
+   * if it runs short of space.
    */
   [ON_CLEARED]?(listener: () => void): void;
   /**

@@ -8,7 +8,7 @@ import { base64url, loadHash64, randomUUID, sha256, utf8 } from "#platform";
  */
 const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
-/** A reused buffer for the input of `keyedHash`. It fits the usual inputs, which are contexts and idempotency keys. */
+/** A reused buffer for the input of `keyedHash`, which saves an allocation whenever the input fits. */
 const hashed = new Uint8Array(512);
 /**
  * A cache of short strings that were recently decoded. Names of buckets, fields and content types recur constantly, and
@@ -78,8 +78,9 @@ export function hashOfText(text: string): string {
 }
 
 /**
- * Returns a function that returns the same random UUID at each call. The UUID is generated at the first call, because
- * edge workers do not allow random numbers while modules load.
+ * Returns a function that returns the same random UUID at each call, for a module that needs one random ID for the life
+ * of the process. The UUID is generated at the first call, because edge workers do not allow random numbers while
+ * modules load.
  */
 export function drawnOnce(): () => string {
   let name: string | undefined;

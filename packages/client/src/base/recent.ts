@@ -1,7 +1,7 @@
 /**
- * A map of bounded size that forgets its older entries. It holds at most `most` entries, and keeps at least the `most /
- * 2` that were set last, unless they are deleted. It has two generations: when the younger one is full, it replaces the
- * older one, which is dropped as a whole. It does not count bytes, so large values belong in values/merging/memory.ts.
+ * A map for caches, which limits its size by forgetting older entries. It holds about `most` entries at most. New
+ * entries go into `#young`. When that has `most / 2` of them, it replaces `#old`, whose entries are all dropped. It
+ * does not count bytes, so large values belong in values/merging/memory.ts.
  */
 export class Recent<V> {
   #young = new Map<string, V>();

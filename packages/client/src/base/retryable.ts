@@ -6,16 +6,16 @@ const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
 
 /**
- * The longest pause before an editor or a live query retries, after an error that does not come from an outage, such as
- * `unauthorized` after the user has signed out. Such errors tend to last, so this is longer than the limit for outages,
- * `PAUSE_MAX_MS`.
+ * The longest pause before background work, such as a live query, retries after an error that does not come from an
+ * outage, such as `unauthorized` after the user has signed out. Such errors tend to last, so this is longer than the
+ * limit for outages, `PAUSE_MAX_MS`.
  */
 const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
- * For how long after its first attempt an editor's save or a transaction with an unknown outcome can safely be sent
- * again. The cluster keeps the write's deduplication record for ten minutes, and would apply a later retry a second
- * time. The limit is only five minutes, to leave the last attempt time to arrive (I1252).
+ * For how long after its first attempt a document's background save or a transaction can safely be sent again if its
+ * outcome is unknown. The cluster keeps the write's deduplication record for ten minutes, and would apply a later retry
+ * a second time. The limit is only five minutes, to leave the last attempt time to arrive (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -56,7 +56,8 @@ export function isPassing(said: Said): boolean {
 
 /**
  * Whether an error may be caused by an outage, so that it is worth waiting and trying again. That includes `protocol`,
- * which a client that has already connected gets if a proxy responds in place of a member that is down.
+ * which a connected client gets if a proxy responds in place of a member that is down, and `session-not-met`, which it
+ * gets if the replicas that have the client's earlier writes are unreachable.
  */
 export function isTemporary(error: unknown): error is KvorumError {
   return error instanceof KvorumError && (isPassing(error) || ["protocol", "session-not-met"].includes(error.code));
@@ -89,8 +90,8 @@ export function retryPauseMs(error?: unknown, failures = 1): number {
 
 /**
  * Retries `ask` with exponential backoff and without a deadline, for as long as `goesOn` accepts its errors. By
- * default, those are the errors of an outage or an overload that `passing` lists. It rejects if the caller aborts or
- * the client is closed during a pause.
+ * default, it accepts errors that pass by themselves, such as `unreachable` and `overloaded`. It rejects if the caller
+ * aborts or the client is closed during a pause.
  */
 export async function untilAnswered<T>(
   ask: () => Promise<T>,

@@ -1,4 +1,3 @@
-/** Implements the core's clock with the system's clocks and timers. */
 import type { Clock } from "@kvorum/core/client";
 import { nextTurn, realTime } from "#platform";
 import { unref } from "./waits/keep-alive.js";

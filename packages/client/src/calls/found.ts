@@ -1,6 +1,6 @@
 /**
- * The results of reads. The type tells the program whether it must handle conflicts: one value, or a list of siblings
- * without a `value` field.
+ * The results of reads and writes. A read returns either one value (`Resolved`) or a list of siblings (`Siblings`). The
+ * latter has no `value` field, so that the compiler makes the program handle conflicts.
  */
 import type { Trace } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -20,12 +20,13 @@ export interface Resolved<T> {
   readonly value: T;
   /**
    * The causal context. After a read, a `put` or `delete` with it replaces exactly the versions that were read. After
-   * an `update` or a `patch`, it also covers the new version, unless the update shared its write with later ones.
+   * an `update` or a `patch`, it also covers the new version. But `kv.bucket` may combine several updates of a key into
+   * one write. All but the last then get the read's context, so that a `put` cannot overwrite later updates unseen.
    */
   readonly context: string;
   /**
    * The number of versions that the read found, without deleted ones. After a `patch`, it is the number that the key
-   * has after the write.
+   * has after the write. It is 1 for an `update` that has used the result of an earlier update instead of reading.
    */
   readonly siblings: number;
   /**
@@ -35,11 +36,13 @@ export interface Resolved<T> {
    */
   readonly expires?: number;
   /**
-   * The paths at which the siblings differ, and `resolvers.fields()` chose one value without knowing which sibling had
-   * changed it, so that a change may be lost. It is absent if there are none.
+   * The paths at which a change may be lost: the siblings differ there, and the built-in resolver `resolvers.fields()`
+   * chose one value without knowing which sibling had changed it. It is absent if there are none.
    */
   readonly guessed?: readonly string[];
-  /** The trace of the request, if the call had the option `explain`. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`.
+   */
   readonly trace?: Trace;
 }
 
@@ -55,7 +58,9 @@ export interface Written {
    * that there are concurrent versions, which `update` resolves.
    */
   readonly siblings: number;
-  /** The trace of the request, if the call had the option `explain`. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`.
+   */
   readonly trace?: Trace;
 }
 
@@ -95,7 +100,9 @@ export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflic
 export interface Siblings<T> {
   readonly siblings: readonly Sibling<T>[];
   readonly context: string;
-  /** The trace of the request, if the call had the option `explain`. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`.
+   */
   readonly trace?: Trace;
 }
 
@@ -127,7 +134,10 @@ export function foundSiblings<T>(
   return new FoundSiblings(siblings, context, trace);
 }
 
-/** If the call's option `explain` is a function, calls it with the trace. */
+/**
+ * If the call's option `explain` is a function, passes it `trace`, the coordinator's report of which replicas it asked
+ * and how they responded.
+ */
 export function tell({ explain }: ExplainOptions, trace: Trace | undefined): void {
   if (trace !== undefined && typeof explain === "function") explain(trace);
 }

@@ -11,14 +11,14 @@ import type { ChangeHandler, SubscribeOptions } from "./subscribe.js";
 import type { WatchEvent, WatchOptions } from "./watch.js";
 
 /**
- * An entry of `putMany` or an operation of `batch` in a collection, the items of one key in an ordered bucket. It has a
- * sort key, and needs no key.
+ * The type of an entry for a collection's `putMany` or `batch`. A collection stands for the items under one key of an
+ * ordered bucket, so its entries have a sort key, and no key.
  */
 export type OfItem<Entry> = Entry extends unknown ? Omit<Entry, "key" | "sort"> & { readonly sort: string } : never;
 
 /**
- * The methods that watch a collection, the items of one key in an ordered bucket, for changes. Their option `prefix`
- * applies to sort keys.
+ * The methods by which a collection reports changes. A collection stands for the items under one key of an ordered
+ * bucket, so they take no option `key`, and their option `prefix` applies to sort keys.
  */
 export interface ItemChanges<Found> {
   watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
@@ -33,8 +33,8 @@ export interface ItemChanges<Found> {
 const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "patch", "touch", "decide"];
 
 /**
- * An untyped method of a bucket. The real types differ by the kind of bucket, and are declared in each collection's
- * interface.
+ * Any method of a bucket, without types, so that it can be called by its name for every kind of bucket. The object that
+ * forwards those calls, a collection, declares the real types in its own interface.
  */
 type Call = (...values: unknown[]) => unknown;
 
@@ -72,9 +72,9 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
 }
 
 /**
- * Returns `entry` with the collection's `key` filled in.
- * @throws ValidationError if the entry has no sort key or has a different key, because it could then mean another item
- * (I436).
+ * Returns `entry`, an element of a bulk call on the items under `key`, with that key filled in.
+ * @throws ValidationError if the entry has no sort key or names a different key, instead of guessing which item the
+ * program meant (I436).
  */
 function itemIn(key: string, entry: Partial<ItemKey>): ItemKey {
   const sort = entry?.sort as string;

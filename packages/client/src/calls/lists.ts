@@ -1,5 +1,6 @@
 /**
- * Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page.
+ * Lists a bucket's keys and other results page by page. The next page is requested only when the program has consumed
+ * the previous one, so that a long list need not fit into memory.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import type { CallOptions as RawCallOptions } from "../port/request-options.js";

@@ -16,16 +16,16 @@ export interface LiveScope {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /**
-   * Runs before a live query's first request for this bucket's changes, and again until one has succeeded. A bucket
-   * from `consistentBucket` uses it to make the bucket strongly consistent if it is not yet, because members would not
-   * reject a watch of the wrong kind of bucket.
+   * Runs before each of a live query's requests for this bucket's changes, until one of those has succeeded. A bucket
+   * from `kv.consistentBucket` uses it to have the cluster make the bucket strongly consistent at its first use.
    */
   readonly prepare?: (signal: AbortSignal) => Promise<unknown>;
 }
 
 /**
- * What a program may pass in a live query's option `also`, which lists further data to watch. A bucket has the method
- * `liveScope`, which says what to watch. A `Documents` object or a collection has its bucket in the field `bucket`.
+ * An element of a live query's option `also`, which lists further data to watch. It is either a bucket, whose
+ * `liveScope` says what to watch, or an object that wraps a `bucket`: the result of `kv.documents`, or a collection,
+ * which stands for the items under one `key`.
  */
 interface Handle {
   readonly bucket?: Handle;
@@ -59,8 +59,8 @@ export function scopesOf(own: LiveScope, also: unknown = []): LiveScope[] {
 function scopeOf(handle: Handle | undefined, key?: string): LiveScope {
   if (typeof handle?.liveScope === "function") return handle.liveScope(key);
   if (!handle?.bucket) throw new ValidationError("bad-parameter", NOT_A_LIST);
-  // If the program has passed undefined as a collection's key by mistake, use `""`, which is rejected as invalid. An
-  // undefined `key` would watch the whole bucket.
+  // A handle with the property `key` is a collection, the items under one key. If the program has passed undefined as
+  // that key by mistake, use `""`, which is rejected as invalid. An undefined `key` would watch the whole bucket.
   return scopeOf(handle.bucket, "key" in handle ? (handle.key ?? "") : key);
 }
 

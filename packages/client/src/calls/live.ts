@@ -117,8 +117,9 @@ async function* resultsOf<R>(
       if (isAborted()) return;
       const { hasTokenFunction, closed } = scope.transport;
       if (!isOutlasted(error, hasTokenFunction, hasWorked)) throw errorAt(placeOf(scope), error);
-      // Yield the error only if a read was due (`isStale`), so that the program's result is out of date. If only a
-      // watch has failed, as when one member is lost, first retry once without telling the program.
+      // Yield the error only if a read was due (`isStale`), because only then is the program's result out of date. If a
+      // watch has failed while it was waiting for changes, as when one member is lost, first retry without telling the
+      // program.
       if (isStale) {
         shown = undefined;
         yield { value, error: errorAt(placeOf(scope), error) as KvorumError };

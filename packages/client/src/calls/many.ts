@@ -25,8 +25,8 @@ export interface Entry<T> {
   /** The causal context for this entry, as in the options of `put`. */
   readonly context?: string | null | undefined;
   /**
-   * Writes this entry only if its key has no value, as in the options of `put`. `true` applies even if the call's
-   * options lack it.
+   * Writes this entry only if its key has no value, as in the options of `put`. Unless this is `true`, the `ifAbsent`
+   * of the call's options applies.
    */
   readonly ifAbsent?: boolean | undefined;
   /**
@@ -69,7 +69,8 @@ export function forEachKey<K extends Key, R extends object>(
 }
 
 /**
- * Like `forEachKey`, but if a key occurs several times, its `work` runs one after the other, in the order of `keys`.
+ * Runs `work` for each key with limited concurrency, and returns the outcomes in the order of `keys`. If a key occurs
+ * several times, each of its runs waits for the previous one, so that its operations take effect in the given order.
  */
 export function forEachInOrder<K extends Key, R extends object>(
   keys: readonly K[],

@@ -1,7 +1,7 @@
 /**
- * Orders a client's delete of a document after the changes that were made in this client's own editors before the
- * delete. If an editor saved those changes later, the save would be concurrent with the delete, and would bring the
- * document back (I1492).
+ * Coordinates a client's delete of a document with its editors, the objects that save a user's changes in the
+ * background. If an editor saved older changes during or after the delete, the save would be concurrent with the
+ * delete, and would bring the document back (I1492).
  */
 import { peekContext } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
@@ -34,9 +34,9 @@ export async function deleting<R>(
 }
 
 /**
- * Waits for the saves that the editors of a document have in flight, so that the delete which follows can cover them.
- * It stops waiting, without an error, after half of the delete's timeout, or if the web page is hidden, the call is
- * aborted or the client is closed.
+ * Waits for the background saves of a document that this client has in flight (`held`), so that the delete which
+ * follows can remove their versions too. It stops waiting, without an error, after half of the delete's timeout, or if
+ * the web page is hidden, the call is aborted or the client is closed.
  */
 export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline): Promise<void> {
   const half = new Deadline(deadline.timeoutMs / 2, deadline.ends);
@@ -44,8 +44,9 @@ export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline)
 }
 
 /**
- * Like `transport.delete`, but it first pauses this client's editors of the key, which save changes in the background.
- * A save that is concurrent with the delete would bring the document back.
+ * Like `transport.delete`, but it first pauses this client's editors of the key. An editor is an object that saves a
+ * user's changes to a document in the background, and a save that is concurrent with the delete would bring the
+ * document back.
  */
 export function deleteKey(
   transport: Transport,
@@ -59,9 +60,9 @@ export function deleteKey(
   const deadline = new Deadline(timeoutMs, { signal, closed: transport.closed });
   const saves: StoredSave[] = [];
   let isGone = false;
-  // Deletes the version that an editor's save has created while the delete was under way. This is done only if the
-  // caller's delete covers the versions that the save was based on. The save then contains nothing from other writers
-  // that the caller has not seen.
+  // Deletes the version that a background save of this client has created while the caller's delete was under way. It
+  // does so only if that delete covers the versions that the save was based on (`from`). Otherwise the save could
+  // contain changes of other writers that the caller has not seen.
   const deleteSave = async ({ from, context }: StoredSave): Promise<void> => {
     if (covers(options.context, from))
       isGone = (await transport.delete(bucket, key, { w, sloppy, context })).siblings === 0;
@@ -70,8 +71,8 @@ export function deleteKey(
   for (const { stored } of held)
     void stored.then((save) => {
       if (save === undefined) return;
-      // If the editor's save was stored only after the delete had finished, delete it separately. If that second delete
-      // fails, the save stays in conflict with the first delete, like any concurrent write.
+      // If this background save was stored only after the delete had finished (`isLate`), delete it separately. If that
+      // second delete fails, the save stays in conflict with the first delete, like any concurrent write.
       if (isLate) deleteSave(save).catch(() => {});
       else saves.push(save);
     });
@@ -87,8 +88,8 @@ export function deleteKey(
 }
 
 /**
- * Whether a delete with `context` covers all versions of the context `read`. A delete without a context covers
- * everything.
+ * Whether a delete with `context` covers all versions that the context `read` covers. A delete without a context covers
+ * everything. A `context` that cannot be decoded covers nothing, and such a `read` counts as having no versions.
  */
 function covers(context: Uint8Array | undefined, read: string): boolean {
   if (context === undefined) return true;

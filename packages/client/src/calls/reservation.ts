@@ -13,8 +13,8 @@ import { DrawnKey } from "../port/drawn-key.js";
 export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinity" | "isNextStep">;
 
 /**
- * The timeout of the request that releases a client's reservation of keys. There is no point in waiting longer, because
- * the reservation has expired by itself after this time.
+ * The timeout of the request by which a client releases keys that it had reserved against other writers. There is no
+ * point in waiting longer, because such a reservation has expired by itself by then.
  */
 const RELEASE_TIMEOUT_MS = 1_000;
 
@@ -30,26 +30,27 @@ export class Reservation {
   #unused: Operation | undefined;
 
   /**
-   * `contested` is the name of the key that another client has changed first, so that this client's attempt failed. The
-   * next attempt reserves the key, which makes other writers wait from its read until its write. The name selects the
-   * coordinator, so all clients that fail on that key reserve it at the same member, which queues them. `lost` is the
-   * reservation of the failed attempt, if it had one.
+   * Prepares to reserve keys for the next attempt of a transaction or an update, so that other writers wait from its
+   * read until its write. `contested` identifies the key that another client has changed first, which made the last
+   * attempt fail. Its hash (`affinity`) selects the coordinator, so all clients that fail on that key queue at the same
+   * member. `lost` is the reservation of the failed attempt, if it had one.
    */
   constructor(
     readonly transport: Transport,
     contested: string,
     lost: Reservation | undefined,
   ) {
-    // A reservation that is requested with `remake` goes to the front of the member's queue, and one with `make` to its
-    // end. Use `remake` only on every second attempt. Otherwise a client whose work between its read and its write
-    // always takes longer than a reservation lasts would stay at the front, and block all others.
+    // The member queues a reservation that is requested with `remake` ahead of those with `make`. So a client that has
+    // failed despite a reservation uses `remake`, but never twice in a row. Otherwise a client whose work between its
+    // read and its write always takes longer than a reservation lasts would stay at the front, and block all others.
     this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
     this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
   }
 
   /**
-   * Returns the options for a transaction that is about to be sent. One that only reads reserves its keys, which makes
-   * other writers wait. One that writes is exempt from that wait, and ends the reservation.
+   * Returns the options that tie a request with these `operations` to this reservation. A request that only reads
+   * reserves its keys, which makes other writers wait. A request that writes is exempt from that wait, and ends the
+   * reservation.
    */
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);

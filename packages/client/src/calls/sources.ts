@@ -1,7 +1,7 @@
 /**
- * Finds the *source* of a put through a schema: the stored value that the program has read and edited (I631).
- * With the source, the put can keep the parts that the schema hides or that the program has not changed. Sources are
- * cached by the context or version of their read.
+ * Finds the *source* of a put: the stored value that the program has read and edited (I631). A bucket's schema may drop
+ * or convert stored fields when it decodes a value. The put copies those, and the parts that the program has not
+ * changed, from the source. Sources are cached by the context or version of their read.
  */
 import { compareAge, mergeVersions, peekContext, printJson, RulesAt } from "@kvorum/core/client";
 import { utf8 } from "#platform";
@@ -32,9 +32,9 @@ function remember(name: string, source: () => Source, bytes: number): void {
 }
 
 /**
- * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them,
- * and keep the stored fields that the schema hides. It does nothing unless the codec has a schema. `name` is the read's
- * context. For a strongly consistent key it is the version, a space, and the {@link EarlierRead.key}.
+ * Caches the stored `bytes` and the decoded `value` of a read, if the codec has a schema. A schema may drop stored
+ * fields from `value`, and a later put takes them from this cache, so that they are not lost. `name` is the key in the
+ * cache: the read's context, or in a strongly consistent bucket its version, a space, and the {@link EarlierRead.key}.
  */
 export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -44,9 +44,9 @@ export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Arr
 }
 
 /**
- * Caches the stored versions of a read whose siblings are given to the program or its resolver, so that a later put can
- * be encoded as an edit of them, and keep the stored fields that the schema hides. It does nothing unless the codec has
- * a schema. `chosen` is the stored form of the resolver's result, if it is known, and `value` is the decoded result.
+ * Caches the stored siblings of a read under the read's context, if the codec has a schema. A schema may drop stored
+ * fields from the value that the program sees, and a later put with that context takes them from this cache, so that
+ * they are not lost. `value` is the decoded value that the program got, and `chosen` its stored bytes, if known.
  */
 export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -56,11 +56,10 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
 }
 
 /**
- * Returns the stored value of which a put that follows this read counts as an edit. With a schema, the put copies from
- * it the parts that the program has not changed or cannot see. With several siblings, that stored value is `chosen`,
- * the bytes that a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's rules, so
- * that the fields which the schema hides from the program are merged too. If the siblings do not merge as JSON, the
- * result has no `bytes`.
+ * Returns the stored value behind a read. A later put copies from it the fields that the schema hides, or that the
+ * program has not changed. With several siblings, it is `chosen`, the bytes that a resolver has picked or merged.
+ * Without `chosen`, it is the siblings' merge by the bucket's rules, so that the hidden fields are merged too. If the
+ * siblings do not merge as JSON, the result has no `bytes`.
  */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };
@@ -71,29 +70,33 @@ export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array,
 }
 
 export interface EarlierRead {
-  /** The causal context that the read returned, or the version if the key is strongly consistent. */
+  /**
+   * The causal context that the read before a put has returned. A strongly consistent key has no context, so for it
+   * this is the version ID of the value that was read.
+   */
   readonly context: string;
   /** A text that identifies the cluster, the bucket and the key, as `clusterKeyOf` returns it. */
   readonly key: string;
   /**
-   * Reads the key's current state, from `r` replicas if that is given. A put uses this in place of the earlier read if
-   * this process does not remember what that read returned.
+   * Reads the key's current state, from `r` replicas if that is given. A put needs the stored value to keep the fields
+   * that the schema hides from the program, and calls this if the process does not remember the earlier read.
    */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
   /**
-   * Returns the bytes of the value that the program would get for `read`, such as a document's merged value. It may
-   * return undefined if the key has no more than one version, because that version's stored bytes are then used.
+   * Takes the result of reading a key, and returns the bytes of the value that the program would get for it, such as a
+   * document's merged value. It may return undefined if the key has at most one version, whose stored bytes are then
+   * used.
    */
   readonly shown?: (read: ReadResult) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
 }
 
 /**
- * Encodes the value of a put that is based on an `earlier` read. With a schema, the value is encoded as an edit of what
- * that read returned, so that it keeps the stored fields that the schema hides. This process may not remember the read,
- * for example if a web form is submitted to a different server. The key is then read again, and its current value is
- * used instead. If the token may not read, the value is encoded on its own.
+ * Encodes the value of a put that is based on an `earlier` read. A schema may hide stored fields from the program, so
+ * the put copies those from the value that was read. This process may not remember the read, for example if a web form
+ * is submitted to a different server. The key is then read again, and its current value is used instead. If the
+ * client's token may not read, the value is encoded on its own.
  * @throws ConditionFailedError if that new read shows a write since the earlier one, and the value has a counter that
- * the schema hides or converts.
+ * the schema hides or converts. Copying that counter would count the increments since the earlier read twice.
  */
 export function encodedAfter<T>(
   place: Place<T>,
@@ -116,8 +119,8 @@ export function encodedAfter<T>(
     refuseValue(error);
   }
   const kept = recentRead(context)?.read;
-  // Use the cached state only if the context covers all its versions. After a write of a document, the cache may also
-  // hold concurrent versions that the context does not cover.
+  // `kept` is the key's state that this process has cached for this context. Use it instead of a new read only if the
+  // context covers all its versions. Otherwise it includes concurrent writes that the program has not seen.
   return (kept && hasSeen(context, kept) ? Promise.resolve(kept) : readIfAllowed(earlier.read)).then(async (read) => {
     if (read === undefined) return encode(value, undefined);
     const isLater = read.version === undefined && !hasSeen(context, read);
@@ -137,8 +140,9 @@ export function encodedAfter<T>(
 }
 
 /**
- * Reads the key before a put, without needing more replicas or permissions than the put does. If the read misses its
- * quorum, it is repeated with R = 1. If the token may only write, the result is undefined.
+ * Reads the key before a put, which needs the stored value to keep the fields that the schema hides. This read should
+ * not fail where the put would succeed. So if it misses its quorum, it is repeated with R = 1, and if the client's
+ * token may not read, the result is undefined.
  */
 function readIfAllowed(read: EarlierRead["read"]): Promise<ReadResult | undefined> {
   return read().catch((error: unknown) => {
@@ -158,9 +162,9 @@ const HIDDEN_SUM =
   "the key was written after that read, and has a sum that the schema hides or converts: read it again, or use update";
 
 /**
- * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put would copy such a
- * counter from the stored value against which it is encoded. If that value is newer than the program's read, the
- * increments in between would then be counted twice.
+ * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put copies such a
+ * counter from the stored value. If that is newer than the program's read, the merge would take the increments in
+ * between for the put's own, and count them twice.
  */
 function hidesSum(part: Part, rules: RulesAt): boolean {
   const { stored, shown } = part;

@@ -22,7 +22,7 @@ import type { ValueSource } from "./value-lists.js";
 import { eventOf, watchProblem, type Change, type WatchOptions } from "./watch.js";
 
 export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
-  /** Aborting lets the running handlers finish, and then resolves the call. */
+  /** Aborting this signal stops the worker: `subscribe` lets the running handlers finish, and then resolves. */
   readonly signal?: AbortSignal | undefined;
   /** Where a new subscription begins: with all keys that exist (the default), or with the changes from now on. */
   readonly from?: "start" | "now" | undefined;

@@ -1,6 +1,6 @@
 /**
- * An offline store for Node.js, with one file for each key in one directory. Only one process can use the directory at
- * a time. The store leaves other files in that directory alone.
+ * Where a Node.js client with the option `offline` keeps its copy of documents and its unsent changes: in a directory,
+ * with one file for each key. Only one process can use the directory at a time. Other files in it are left alone.
  */
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";

@@ -1,7 +1,6 @@
 /**
- * Prints any value as text, in runtimes that lack Node's `inspect`. Values with different contents get different texts,
- * so the text can be used to compare them. Private and non-enumerable fields are not printed, so values that differ
- * only in those may get the same text.
+ * Prints any value as text, in runtimes that lack Node's `inspect`, so that values can be compared by their texts.
+ * Private and non-enumerable fields are not printed, so values that differ only in those may get the same text.
  */
 
 /**

@@ -116,7 +116,10 @@ export function inFull(value: unknown): string {
   return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity });
 }
 
-/** Returns a tracer that publishes on the `diagnostics_channel` tracing channel with this name. */
+/**
+ * Returns a tracer that reports the start and end of requests to monitoring tools, through the tracing channel with
+ * this name in Node's `diagnostics_channel`.
+ */
 export function tracer<Context extends object>(name: string): Tracer<Context> {
   const channel = tracingChannel<Context>(name);
   return {

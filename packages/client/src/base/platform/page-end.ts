@@ -39,9 +39,9 @@ export function onPageEnd(listener: () => void): () => void {
 }
 
 /**
- * Runs `ask`, a request or a wait that precedes a write, and that the write can do without. If the web page is hidden
- * or unloaded before `ask` has finished, this resolves with undefined at once, so that the write can still be sent. If
- * that has only just happened, `ask` is not called at all.
+ * Runs `ask`, an optional step before a write, such as a fresh read. A web page that is being hidden or unloaded may
+ * never get to finish that step, so this then resolves with undefined at once, and the write can still be sent. If the
+ * page is already in that state, `ask` is not called at all.
  */
 export function unlessPageEnds<T>(ask: () => Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** Types that node.ts and web.ts share. */
+/** The types that both implementations of the module `#platform` use: node.ts for Node.js, and web.ts for browsers. */
 import type { Primitives } from "@kvorum/core/client";
 import type { FrameSocket, SocketError } from "./frame-socket.js";
 
@@ -6,7 +6,10 @@ export type Hash64 = Primitives["hash64"];
 
 export interface Tracer<Context> {
   readonly isWatched: () => boolean;
-  /** Runs `run`, and publishes its start and its end to the subscribers of the tracing channel. */
+  /**
+   * Runs `run`, and reports its start and its end, with `context`, to the monitoring tools that have subscribed through
+   * Node's `diagnostics_channel`.
+   */
   readonly trace: <T>(run: () => Promise<T>, context: Context) => Promise<T>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * `#platform` for browsers and edge workers. It has the same exports as node.ts, which documents them, but implements
- * them with standard web APIs.
+ * The module `#platform`, which has the client's runtime-specific functions, for browsers and edge workers. It has the
+ * same exports as node.ts, which documents them, but implements them with standard web APIs.
  */
 import { encodeBase64url } from "@kvorum/core/client";
 import { hmac } from "@noble/hashes/hmac.js";
@@ -14,8 +14,9 @@ import { xxh64 } from "./xxh64.js";
 
 export { encodeBase64url as base64url, inFull };
 
-// Save the original timers before a test can replace them. Callers must take the functions out of `realTime` before
-// calling them, because browsers refuse to run them as methods of another object.
+// Save the original timers before a test can replace them. Call them as plain functions, after
+// `const { setTimeout } = realTime`, because browsers throw an error for a method call such as
+// `realTime.setTimeout(…)`.
 const { performance, setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask } = globalThis;
 export const realTime = { now: (): number => performance.now(), setTimeout, clearTimeout, setInterval, clearInterval };
 
@@ -86,7 +87,9 @@ export function warn(code: string, text: string): void {
   console.warn(`[${code}] KvorumWarning: ${text}`);
 }
 
-/** Returns a tracer that does nothing, because browsers have no `diagnostics_channel`. */
+/**
+ * Returns a tracer that reports no requests to monitoring tools, because browsers lack Node's `diagnostics_channel`.
+ */
 export function tracer<Context extends object>(_name: string): Tracer<Context> {
   return { isWatched: () => false, trace: (run) => run() };
 }

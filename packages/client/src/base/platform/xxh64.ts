@@ -1,7 +1,7 @@
 /**
  * The hash function XXH64 in plain JavaScript, for edge workers and for pages with a strict content security policy,
- * which may not be allowed to compile WebAssembly. It is slower than WebAssembly, but that does not matter, because a
- * client hashes only keys, its own writes and the records of its offline store.
+ * which may not be allowed to compile WebAssembly. It is slower than WebAssembly, but a client hashes little data, such
+ * as keys and the records of its offline store.
  */
 
 const PRIME_1 = 0x9e3779b185ebca87n;

@@ -1,9 +1,9 @@
 /** The types that describe the conflicts of a merge. They are derived from the type of the value. */
 
 /**
- * A conflict: a path at which the merge could not choose a value. The values are normally as they are stored, so no
- * schema has converted them. In a ConflictError they are the decoded values instead if the resolver has merged those,
- * or if the codec has rejected the merged value.
+ * A conflict: a path at which the merge could not choose a value. Its values are normally the stored JSON, without a
+ * schema's conversions, such as from a string to a `Date`. A ConflictError has the decoded values instead if the stored
+ * bytes could not be merged, as with MessagePack, or if the codec has rejected the merged value.
  */
 export interface UnmergedPath<Path extends string = string, Value = unknown> {
   /**
@@ -23,14 +23,16 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
   readonly ancestor: { readonly value: Value | undefined } | undefined;
   /**
    * The conflicting values, the oldest first. A delete of the whole document comes before all of them. If the schema
-   * rejects a document's merged value, the sibling that is shown instead comes last.
+   * rejects a document's merged value, the read returns the newest valid sibling as its value, and lists that last.
    */
   readonly candidates: readonly {
-    /** The conflicting value. It is undefined if these siblings have nothing at the path. */
+    /**
+     * One conflicting value. It is undefined if the siblings that are listed in `siblings` have nothing at the path.
+     */
     readonly value: Value;
     /**
-     * The siblings that have this value, as indexes into the list of the key's siblings. It is empty for a delete of
-     * the whole document.
+     * Which of the key's siblings have this value, as indexes into the read's list of siblings, such as a
+     * ConflictError's `siblings`. It is empty for a delete of the whole document.
      */
     readonly siblings: readonly number[];
     /**
@@ -40,7 +42,10 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
     readonly timestamp: number;
     /** If the cluster replicates with other clusters: the name of the cluster (site) in which the value was set. */
     readonly site?: string;
-    /** The `name` of the client that set the value, if it had a name and that name is still known. */
+    /**
+     * The option `name` of the client that set the value. It is absent if that client had no name, or if the merge
+     * cannot tell which client it was.
+     */
     readonly writer?: string;
   }[];
 }
@@ -61,8 +66,8 @@ export type Question<T = unknown> =
 
 /**
  * The values that resolve conflicts, by path, as `decide` takes them. `undefined` removes what is at the path. The
- * compiler does not check the values for paths inside arrays and `Record` types, because the template types of those
- * paths overlap.
+ * compiler does not check the values for paths inside arrays and `Record` types, because such a path is typed as a
+ * pattern like `/lines/${string}`, which also matches the paths below it.
  */
 export type Answers<T = unknown> = {
   readonly [Q in Question<T> as Q["path"]]?: Record<never, never> extends Record<Q["path"], true>
@@ -88,8 +93,9 @@ type AsStored<T> = T extends Date ? T | string : T;
 type Order<T> = T extends readonly (infer Element)[] ? (Element extends Leaf ? never : (string | number)[]) : never;
 
 /**
- * The union of an `UnmergedPath` for `Path` and for every path below it in `T`. `Depth` is a tuple with one element for
- * each level above, and its length stops the recursion in a recursive type.
+ * The union of an `UnmergedPath` for `Path`, whose value has the type `T`, and for every path inside that value.
+ * `Depth` is a tuple whose length counts the segments of `Path`, so that `Below` can stop descending into a recursive
+ * type.
  */
 type Paths<T, Path extends string, Depth extends 0[]> =
   | UnmergedPath<Path, AsStored<T> | Order<T>>

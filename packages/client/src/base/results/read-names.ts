@@ -11,20 +11,22 @@
 import { randomUUID } from "#platform";
 
 export const readKinds = {
-  /** The first character of a context whose read has found a value, or whose save has stored one. */
+  /**
+   * Begins a document's context if the read has found a value, or if a put has stored one and returned that context.
+   */
   value: "N",
   /**
-   * The first character of a context whose read has found no value, or that a delete has returned. A put with such a
-   * context creates the document, and does not send the rest of the context. That rest may cover a tombstone, which can
-   * be garbage collected before the program saves. The owner could then take the put for an edit of a document that was
-   * deleted since, and record a false conflict.
+   * Begins a document's context if the read has found no value, or if a delete has returned it. A put with such a
+   * context creates the document, and does not send the rest of the context, because that may cover a tombstone which
+   * has been garbage collected since. The node could then take the put for an edit of a document that was deleted after
+   * the read, and record a false conflict.
    */
   nothing: "E",
   /**
-   * The first character of a context that a save has returned, if the save's changes were applied to a newer document
-   * than the one that the caller had edited. No stored version then has the caller's value, so the rest of the context
-   * is still that of the earlier read. A further save must pass the whole result of this one as the option `base`,
-   * which has that value, so that the owner can tell what the further save changes.
+   * Begins the context that a document's put returns if the node has applied the put's changes to a newer document than
+   * the one that the program had read. The value that the program has put was then never stored, and the rest of the
+   * context is still that of the read. To edit that value further, the program must pass the put's result, which
+   * contains the value, as the next put's option `base`, so that the node can tell what has changed since.
    */
   unstored: "B",
 } as const;
@@ -33,8 +35,9 @@ export type ReadKind = (typeof readKinds)[keyof typeof readKinds];
 
 export const READ_NAME_CHARS = 24;
 /**
- * Matches the random prefix that identifies a read, at the start of a context. The cluster's own token may follow it.
- * That always begins with `A`, which encodes the first bits of its format version.
+ * Matches the prefix that the client puts before a document's context to identify one read: a letter of `readKinds`,
+ * and 23 random hex digits. The context from the cluster follows, unless it is empty. In base64url it begins with `A`,
+ * because its first byte is a small version number.
  */
 const NAME = /^[NEB][\da-f]{23}(?=A|$)/;
 
@@ -60,8 +63,8 @@ export function readNameIn(context: unknown): string | undefined {
 }
 
 /**
- * Removes the random prefix that identifies one read from a context. What remains is the same for all reads of one
- * version.
+ * Removes the random prefix that the client puts before a document's context to tell one read from another. What
+ * remains is the same for all reads of one version. Anything without such a prefix is returned unchanged.
  */
 export function withoutReadName<C>(context: C): C | string {
   return readNameIn(context) === undefined ? context : (context as string).slice(READ_NAME_CHARS);

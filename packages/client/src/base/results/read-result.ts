@@ -1,7 +1,7 @@
 /**
  * The result of a read: the siblings of a key, which are decoded on first access, and their causal context. A result
- * refers to the connection's receive buffer, and keeps all of that in memory, so do not hold on to it for long. The
- * values that are taken out of it are copies.
+ * refers to the connection's receive buffer, and keeps all of that in memory, so do not hold on to it for long. Its
+ * `context` and each sibling's `value` are copies, and may be kept.
  */
 import {
   clockJson,
@@ -55,8 +55,8 @@ export class RawSibling implements Sibling<Uint8Array> {
   }
 
   /**
-   * The version's value as a view of the connection's receive buffer, without a copy. Use it immediately, and do not
-   * keep or modify it.
+   * The version's value as a view of the connection's receive buffer, which saves a copy. Do not keep it, because that
+   * holds the whole buffer in memory. Do not modify it, because this version has no other copy of its bytes.
    */
   get received(): Uint8Array {
     return this.stored.value;
@@ -116,12 +116,17 @@ export class ReadResult {
     return (this.#contextText ??= contextText(this.#answer.context));
   }
 
-  /** The value's version, if the key is in a strongly consistent bucket and has a value. */
+  /**
+   * The ID of the value's current version, which a conditional write passes as `ifVersion`. It is set only if the key
+   * is in a strongly consistent bucket and has a value.
+   */
   get version(): string | undefined {
     return this.#answer.version;
   }
 
-  /** The trace of the request, if it had the option `explain`. */
+  /**
+   * The coordinator's report of which replicas it asked and how they responded, if the read had the option `explain`.
+   */
   get trace(): Trace | undefined {
     return this.#answer.trace;
   }
@@ -180,16 +185,18 @@ export class ReadResult {
   }
 
   /**
-   * Returns a copy that is safe to keep, with the versions, the bucket's settings and `contextText`. Its bytes get a
-   * buffer of their own, because a copy in Node's buffer pool would keep a whole block of the pool in memory.
+   * Returns a copy for long-term use, which does not keep the connection's receive buffer in memory. It has the
+   * versions, the bucket's settings and `contextText`. Its bytes get a buffer of their own, because a copy in Node's
+   * buffer pool would keep a whole block of the pool in memory.
    */
   copy(): ReadResult {
     return ReadResult.of(this.#text, new Uint8Array(this.body), this.contextText, this.settings, this.quorum);
   }
 
   /**
-   * Builds a read's result from the encoded state of a key (`body`) that was cached or stored. The result has the
-   * causal context only as text, in `contextText`. Its `context`, the same in bytes, is empty.
+   * Builds a read's result from a key's encoded state (`body`) that was cached or stored. The parameter `context`
+   * becomes the result's `contextText`. It is not converted to bytes, so the result's getter `context` returns an empty
+   * array.
    */
   static of(
     text: TextCodec,
@@ -205,10 +212,9 @@ export class ReadResult {
   }
 
   /**
-   * Puts a value back that a member has left out of its response. If this result has a single version, whose value is
-   * empty, it returns a result in which that version has `value`. A member may leave the value out of the new state
-   * with which it responds to an editor's save (a write with `READ_ON_REQUEST`), because the client has just sent that
-   * value itself.
+   * Puts back the value that a member has left out of its response to a document's save, because the client has just
+   * sent that `value` itself. If this result has a single version, whose bytes are empty, it returns a new result in
+   * which that version has `value`. Otherwise it returns this result unchanged.
    */
   withValue(value: Uint8Array): ReadResult {
     const state = this.body.length === 0 ? undefined : decodeState(new Reader(this.#text, this.body));

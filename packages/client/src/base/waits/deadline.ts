@@ -1,6 +1,7 @@
 /**
- * The deadline of one call. Every wait of the call ends when its time is over, when the caller aborts it, or when the
- * client is closed. So a function of the program that never settles blocks only its own call.
+ * The deadline of one call of the client. A wait under it ends when the call's time is over, when the caller aborts it,
+ * or when the client is closed. So the call ends even if it waits for the program's own code, such as a codec whose
+ * promise never settles.
  */
 import { TimeoutError, type KvorumErrorDetails, type Wait } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
@@ -11,8 +12,8 @@ const SHARED_MARGIN_MS = 50;
 export class Deadline {
   readonly endMs: number;
   /**
-   * Set by calls on documents if the timeout is the default, and was not set by the program. Their requests may then
-   * exceed it by the time that a slow network takes, for example to connect or to transfer a large value.
+   * Set by calls on documents if `timeoutMs` is the client's default, and was not chosen by the program. It lets their
+   * requests extend that timeout by the time that a slow network takes, for example to transfer a large value.
    */
   mayGrow = false;
 
@@ -69,8 +70,8 @@ export class Deadline {
 
   /**
    * Derives the deadline for a request whose result several calls wait for. The signal of this call does not abort that
-   * request; only the given `signal` does. The new deadline is a little earlier than this one, so that the waiting
-   * calls get the cluster's reason for a failure, instead of their own timeout.
+   * request; only the given `signal` does. The new deadline is a little earlier than this one, so that if the request
+   * fails, the waiting calls get its more specific error before they time out themselves.
    */
   shared(signal?: AbortSignal): Deadline {
     const marginMs = Math.min(SHARED_MARGIN_MS, this.timeoutMs / 10);

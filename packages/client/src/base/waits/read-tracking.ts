@@ -17,10 +17,10 @@ import type { ItemKey } from "../key.js";
 export type Read = { readonly bucket: string } & Partial<ItemKey>;
 
 /**
- * A live query runs a function of the program again after each change, and warns if that reads data which it does not
- * watch. After an event loop task has resumed such a function, reads are attributed to that function for this many
- * successive microtasks. There is no event for the end of a task's microtasks, so they are counted. This many are
- * enough to list a few hundred items. Reads that start after that go unnoticed, and so cause no warning.
+ * A live query warns if its function reads data that the query does not watch. To tell which reads are the function's,
+ * it resumes the function in an event loop task of its own, and counts each read in that task's first `MICROTASKS_MAX`
+ * microtasks as such. A count is needed because no event marks the end of a task. It is enough to list a few hundred
+ * items. Later reads cause no warning.
  */
 const MICROTASKS_MAX = 4_000;
 
@@ -42,8 +42,9 @@ class Run {
   constructor(readonly onRead: (read: Read) => void) {}
 
   /**
-   * Returns a promise with the outcome of `work`. It settles in a new event loop task, which is attributed to this
-   * execution of the live query's function. So the reads that the function makes after awaiting it are still detected.
+   * Returns a promise with the outcome of `work`, a request of a live query's function. The promise settles in a new
+   * task of the event loop, in which only that function continues. So the reads that start in that task are known to be
+   * the function's, and can be checked against the data that the query watches.
    */
   resumeAfter<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve) => {
@@ -67,8 +68,9 @@ async function runTaskOf(run: Run): Promise<void> {
 }
 
 /**
- * Runs `work`, and calls `onRead` for each read that it makes through a client. Once `work` has awaited anything other
- * than a client's request, such as a timer, its further reads go unnoticed.
+ * Runs `work`, a live query's function, and calls `onRead` for each read that it makes through a client, so that the
+ * query can warn of data that it does not watch. Once `work` has awaited anything other than a client's request, such
+ * as a timer, its further reads go unnoticed.
  */
 export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (read: Read) => void): Promise<R> {
   const run = new Run(onRead);
@@ -86,9 +88,9 @@ export function isTracking(): boolean {
 }
 
 /**
- * Wraps a request, or a wait that precedes one. If a live query's function has started it, this reports `reads` to the
- * query, which warns of those that it does not watch. It also makes sure that the reads which the function makes after
- * awaiting the result are still detected. Outside a live query's function, it returns `work` unchanged.
+ * Wraps the promise of a request (`work`), and returns it unchanged unless a live query's function has made that
+ * request. In that case, this reports `reads`, the data that the request reads, to the query, which warns of data that
+ * it does not watch. The returned promise then also lets the function's next reads be detected.
  */
 export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
   if (current === undefined) return work;

@@ -1,7 +1,8 @@
 /**
  * The clock and the timers for calls. They use real time, even in a test that has faked the global timers: a call must
- * neither wait for the test to advance them, nor time out because the test has skipped an hour. Only a call that is
- * really blocked, as in a pause or an outage, also follows the fake time (docs/guide/testing.md).
+ * neither wait for the test to advance them, nor time out at once because the test has skipped an hour. But advancing
+ * the fake time does end a pause between retries, and times out a call that then still cannot finish, as in an outage
+ * (docs/guide/testing.md).
  */
 import { realTime } from "#platform";
 
@@ -13,8 +14,8 @@ const GRACE_TURNS = 20;
 const GRACE_TURN_MS = 10;
 
 /**
- * The total time that waits have skipped because a test's fake timer ended them early. `now()` adds it to the real
- * time, so that a deadline has really passed when its timer fires.
+ * When a test's fake timer ends a wait early, the real time that the wait had left is added to this total. `now()`
+ * includes it, so that a deadline has passed by that clock when its timer fires.
  */
 let skippedMs = 0;
 
@@ -27,12 +28,12 @@ export function isTimeFaked(): boolean {
  * assumed to have been suspended meanwhile. A smaller difference comes from rounding or a clock correction.
  */
 const SLEEP_MIN_MS = 1_000;
-/** The original `Date`, saved before a test can replace it. */
+/** The original `Date`, saved before a test can replace it, so that faked dates are not taken for a machine's sleep. */
 const RealDate = Date;
 
 /**
- * Measures how long the machine has been suspended. The monotonic clock stands still while a laptop sleeps, and the
- * wall clock can be set back. So elapsed time is taken from whichever of the two has advanced more (I1256).
+ * Measures how long the machine has been suspended, so that timeouts can include that time (I1256). While a laptop
+ * sleeps, the monotonic clock stands still and the wall clock goes on, so a jump in their difference counts as sleep.
  */
 export const sleep = {
   totalMs: 0,
@@ -61,8 +62,8 @@ export function realNow(): number {
 }
 
 /**
- * The time by which calls measure their deadlines: `realNow()`, plus the time that waits have skipped under a test's
- * fake timers.
+ * The time by which calls measure their deadlines, in milliseconds. It is `realNow()`, plus `skippedMs`: when a test's
+ * fake timer ends a wait early, this clock jumps to the end of that wait.
  */
 export function now(): number {
   return realNow() + skippedMs;
@@ -70,7 +71,8 @@ export function now(): number {
 
 /**
  * Measures the age of something that expires in the cluster, such as a lock's lease or a write's deduplication record.
- * Unlike `now()`, it always follows a test's fake time, as a node in the same process does.
+ * `startMs` is its age when this object is created. Under a test's fake timers it uses the fake time, because a node in
+ * the same process expires things by that time.
  */
 export class Age {
   readonly #monotonicMs = performance.now();
@@ -89,9 +91,9 @@ export class Age {
 }
 
 /**
- * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. If the fake time does, `run` is
- * delayed by another `graceTurns` real timers of `GRACE_TURN_MS` each, so that work which the jump in time has
- * overtaken can still finish. The returned function cancels the call of `run`.
+ * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. In the second case, `run` is
+ * delayed by another `graceTurns` real timers of `GRACE_TURN_MS` each, so that a request can still finish before a
+ * sudden jump of the fake time makes it time out. The returned function cancels the call of `run`.
  */
 export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => void {
   const { setTimeout: setReal, clearTimeout: clearReal } = realTime;
@@ -117,8 +119,9 @@ export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => vo
 }
 
 /**
- * Like `wakeAfter`, for a timeout. A test's fake time can jump past the timeout before the call has had a chance to
- * run, so the call then gets a moment of real time to finish.
+ * Calls `run` when a timeout of `ms` has passed, and returns a function that cancels this. A test's fake time can jump
+ * past the timeout before the timed call has had a chance to run, so that call then gets a moment of real time to
+ * finish.
  */
 export function timeOutAfter(ms: number, run: () => void): () => void {
   return wakeAfter(ms, run, GRACE_TURNS);
