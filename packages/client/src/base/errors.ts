@@ -251,7 +251,7 @@ export interface Unmerged {
   readonly paths: readonly UnmergedPath[];
   /**
    * The merged value, without the parts that are listed in `paths`. No schema has checked it. It is undefined if the
-   * resolver did not try to merge, or if the conflict is about the value as a whole.
+   * resolver did not try to merge, or could merge no part of the value.
    */
   readonly merged: unknown;
 }
