@@ -1,6 +1,6 @@
 /**
- * Exports for the other packages of Kvorum: the peer protocol on Node.js, and the client that works with bytes. Not for
- * users: it may change in any release.
+ * Exports for the other packages of Kvorum, such as the connections of the peer protocol, and `RawClient`, which sends
+ * and returns values as bytes, without a codec. Not for users: they may change in any release.
  */
 export { PlainStore } from "./adapters/plain-store.js";
 export { msOf } from "./base/durations.js";

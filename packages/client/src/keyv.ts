@@ -57,9 +57,10 @@ export class KeyvKvorum extends EventEmitter {
   #hasBareKeys: boolean | undefined;
   #namespace: string | undefined;
   /**
-   * Is set when the property `namespace` is assigned, and cleared when `opts` is read. `from` is the previous
-   * namespace. Keyv 5 does these two steps when it is given a store, so the pair shows that a further Keyv instance now
-   * uses this store. The first step alone may only mean that the existing instance has changed its namespace.
+   * Helps to count the Keyv 5 instances that use this store. When Keyv 5 is given a store, it assigns `namespace`,
+   * which sets this field, and then reads `opts`, which counts a new instance if the field is set, and clears it. An
+   * assignment alone may only mean that the existing instance has changed its namespace. `from` is the namespace before
+   * the assignment.
    */
   #change: { readonly from: string | undefined } | undefined;
   /** How many Keyv instances use this store. */
@@ -168,9 +169,10 @@ export class KeyvKvorum extends EventEmitter {
   }
 
   async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
-    // If Keyv instances with different namespaces share this store, it cannot tell which one is calling. Only warn of
-    // that, instead of throwing as `clear` does. Keyv's own test suite iterates over a shared store through its newest
-    // Keyv instance, and the store has that instance's namespace.
+    // If Keyv instances with different namespaces share this store, it cannot tell which one is calling, and by default
+    // lists the namespace that was set last. `clear` throws in that case, but this only warns, because Keyv's own test
+    // suite iterates over a shared store. It does so through its newest instance, for which that namespace is the right
+    // one.
     if (this.#shared.size > 1) this.#refusals.warn("KVORUM_KEYV_SHARED");
     const hidden = this.#version === 6 ? this.#prefixOf(namespace).length : 0;
     for await (const [key, stored] of this.#entries(namespace)) {

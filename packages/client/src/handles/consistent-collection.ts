@@ -50,8 +50,9 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
 }
 
 /**
- * The part of a collection (the items under one key of an ordered bucket) that the methods of a transaction need. If
- * your program passes them its own wrapper of a collection, the wrapper needs only these members.
+ * What `tx.get`, `tx.put` and `tx.delete` of a transaction accept as a collection (the items under one key of an
+ * ordered bucket). It has fewer members than `ConsistentCollection`, so an object of your own that wraps a collection
+ * need not implement them all.
  */
 export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;

@@ -91,8 +91,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   readonly name: string;
   /**
-   * @internal A plain bucket object for the same bucket, whose reads do not merge siblings. It carries out the calls
-   * that need no merge, such as `keys` and `delete`.
+   * @internal A `Bucket` object for the same bucket, whose reads do not merge siblings. This class delegates to it the
+   * calls that need no merge, such as `keys` and `delete`.
    */
   readonly bucket: Bucket<T>;
   readonly #steps: DocumentSteps<T>;
@@ -137,9 +137,9 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     options: InitialOptions<T | In> & { readonly initial: T | In },
   ): Promise<Document<T>>;
   /**
-   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the
-   * `initial` of `kv.documents`, or else undefined. If the replica that takes the write has received another write
-   * since the read, `change` is called again, so it should have no side effects.
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the option
+   * `initial` of this call or of `kv.documents`, or else undefined. If the replica that takes the write has received
+   * another write since the read, `change` is called again, so it should have no side effects.
    */
   update(
     key: Key,
@@ -377,8 +377,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
         return new ListEditor<T>(this.#steps, key, options);
       },
       range: (options = {}) => listing(this.#range(key, options)),
-      // If a JavaScript program passes an undefined `key` by mistake, use the empty key instead. Otherwise `find` would
-      // search the whole bucket.
+      // If a JavaScript program passes an undefined `key` by mistake, use the empty key, which is rejected as invalid.
+      // With an undefined key, `find` would silently search the whole bucket.
       find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),
       count: (first?: string | object, options: object = {}) =>
         typeof first === "string" ? this.#count(first, key ?? "", options) : this.#count(undefined, key, first ?? {}),

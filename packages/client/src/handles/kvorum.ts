@@ -67,8 +67,8 @@ import { keptAlive } from "../base/waits/keep-alive.js";
 export interface ConnectOptions extends ClientDefaults {
   /**
    * A name for this program, of 1-64 characters. It is stored with each version that the client writes
-   * (`origin.writer`), and shown where versions are compared. If `token` is a grant, which an application signs for one
-   * of its users, that user's ID is stored instead.
+   * (`origin.writer`), so that whoever resolves a conflict can see who wrote each value. If `token` is a grant, which
+   * an application signs for one of its users, that user's ID is stored instead.
    */
   readonly name?: string | undefined;
   /**
@@ -109,9 +109,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   readonly #transport: Transport;
   /**
-   * Configures an eventually consistent bucket as ordered, so that it supports sort keys and range queries. That
-   * happens at the bucket's first use, if it was opened with the option `ordered`. If the bucket already has unordered
-   * keys, or the token may not configure it, it stays unordered.
+   * Makes each eventually consistent bucket that was opened with the option `ordered` support sort keys and range
+   * queries, at its first use, and remembers for which buckets that has been done. A bucket stays unordered if it
+   * already has keys, or if the token may not configure it.
    */
   readonly #orders: OrderedKinds;
   readonly #declarations: Declarations;
@@ -168,7 +168,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   ): Documents<T, never, never, Index>;
   /**
    * Opens a bucket of JSON documents without the option `initial`, which would stand in for a missing value. So the
-   * function of an `update` gets undefined if the key has no value.
+   * function of an `update` gets undefined if the key has no value, unless that call has an `initial` of its own.
    */
   documents<T, In = unknown, Index extends string = string>(
     name: string,
@@ -250,10 +250,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns the transport for one bucket object. At its first use, it tries to add the merge rules and indexes that the
-   * options declare and the bucket lacks, and to make the bucket ordered if the options say so. For a strongly
-   * consistent bucket (`consistent`), the transport leaves out that last step, because the bucket's calls make it
-   * consistent and ordered together (`ConsistentKinds`).
+   * Returns the transport for one bucket object, with layers that configure the bucket at its first use. They try to
+   * add the merge rules and indexes that the options declare and the bucket lacks, and to make the bucket ordered if
+   * the options say so. A strongly consistent bucket (`consistent`) gets no layer for the latter, because
+   * `ConsistentKinds` makes it consistent and ordered in one change.
    */
   #transportFor(
     name: string,
@@ -400,8 +400,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and the data for
-   * undoing resolutions of its conflicts in the conflict inbox (the tool for resolving conflicts by hand). This can't
+   * Deletes a bucket for all programs: its keys, its settings, and the history of its overwritten values. The console's
+   * conflict inbox, in which people resolve conflicts by hand, also drops its undo records for the bucket. This can't
    * be undone. The name can be used again at once, with the default settings.
    */
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
@@ -470,8 +470,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 }
 
 /**
- * Wraps a transport in the layers that every client has. From the outside in, they track the reads of live queries,
- * publish traces, remember the contexts of the client's own writes, warn of merge rules that do not apply, and retry.
+ * Wraps a transport in the layers that every client has. From the outside in, they track which reads a live query
+ * makes, publish traces, remember the contexts of the client's own writes (so that a put without a context replaces
+ * them), warn if a merge rule cannot apply to a written value, and retry failed requests.
  */
 export function stackOver(transport: Transport, timeoutMs?: number): Transport {
   const inner = new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs)));

@@ -1,6 +1,6 @@
 /**
- * Turns the options of a call into the form that transports take. An option that the call does not set comes from the
- * bucket.
+ * Turns the options of a call into the form that transports take. For an option that the call does not set, such as
+ * `timeout` or `r`, it uses the value with which the bucket object was opened.
  */
 import { contextBytes } from "../base/results/context-text.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../port/request-options.js";
@@ -22,9 +22,9 @@ export const NO_OPTIONS = {} as const;
 export type Urgency = Pick<RawGetOptions, "isUrgent">;
 
 /**
- * A mutable version of a transport's options, so that the caller can fill in more fields. These objects are created
- * with every field, even if it is undefined, because adding a field to a spread copy is slow in V8, where it can be
- * half of a put's cost.
+ * A mutable version of a transport's options, so that the caller can set further fields in place. The objects are
+ * created with every field, even if it is undefined. The alternative, `{ ...options, field }`, is slow in V8 if the
+ * field is new, and can be half of a put's cost.
  */
 type Open<O> = { -readonly [K in keyof O]: O[K] };
 
@@ -92,9 +92,9 @@ export function writingOf(
     ifVersion: register?.ifVersion,
     patch: register?.patch,
     keepsValue: register?.keepsValue,
-    // `isNextStep` puts a request ahead of the new calls in the client's queue. The writes of locks (`isUrgent`)
-    // continue work that is under way, so they get this flag too, and go ahead of the queued reads of the callers that
-    // wait for the lock.
+    // A request with `isNextStep` is sent before the new calls that wait in the client's queue. The writes of locks
+    // (`isUrgent`) get this flag too, so that acquiring, renewing or releasing a lock does not wait behind the reads
+    // with which other callers poll locks.
     isNextStep: register?.isNextStep ?? bucket.isUrgent,
     isUrgent: bucket.isUrgent,
     document: undefined,

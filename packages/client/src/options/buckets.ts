@@ -47,15 +47,16 @@ export interface UpdateOptions<T> extends ReadOptions {
 export interface PatchOptions
   extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
   /**
-   * With `true`, the patch is always treated as a JSON Merge Patch, which lists the fields to set. Otherwise, an object
-   * in a field called `increment`, `add`, `remove` or `set` may be taken for an operation. Set this for patches that
-   * come from your users.
+   * With `true`, the patch is always treated as a JSON Merge Patch, which lists the fields to set. Otherwise it is read
+   * as {@link Operations} if its field `increment`, `add` or `remove` is an object, or if its field `set` is an object
+   * whose first name begins with `/`. Set this for patches that come from your users, so that their fields are never
+   * run as operations.
    */
   readonly mergePatch?: boolean | undefined;
 }
 
 export interface ListOptions extends CallOptions {
-  /** The list ends after this many entries. Lists have no particular order. */
+  /** The list ends after this many entries. Lists of keys, entries and conflicts have no particular order. */
   readonly limit?: number | undefined;
 }
 
@@ -113,11 +114,14 @@ export interface RangeOptions<T>
 /** Options of `batch`. `timeout` applies to each operation, from the moment when it is sent. */
 export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<PutOptions, "w" | "sloppy"> {}
 
-/** Defaults for all calls of a bucket. */
+/**
+ * The options with which a bucket object is opened. Except for `ordered`, they are only defaults for the calls through
+ * that object, and do not change the bucket's settings in the cluster.
+ */
 export interface BucketDefaults {
   /**
-   * Milliseconds for each call including its retries. The default is the option `timeout` of `connect`, or else 5,000,
-   * which grows on a slow connection to a URL.
+   * Milliseconds for each call including its retries. The default is the option `timeout` of `connect`, or else 5,000.
+   * If the client connects to a URL, those 5,000 are extended by the time that a slow network takes.
    */
   readonly timeout?: Duration | undefined;
   /**
@@ -173,8 +177,8 @@ export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions
 export interface ClientDefaults {
   /**
    * The timeout in milliseconds for calls for which neither the call nor its bucket sets one. The default is 5,000. If
-   * the client connects to a URL, that default grows on a slow connection. For a transaction or a wait for a lock, it
-   * applies to each request, and not to the whole call.
+   * the client connects to a URL, that default is extended by the time that a slow network takes. For a transaction or
+   * a wait for a lock, the timeout applies to each request, and not to the whole call.
    */
   readonly timeout?: Duration | undefined;
   /**

@@ -1,6 +1,6 @@
 /**
- * The requests on keys from which locks are built. The client sends them through a strongly consistent bucket, and the
- * command line sends them over HTTP.
+ * Declares `LockKeys`, the reads and conditional writes of keys from which locks are built, and implements it on a
+ * strongly consistent bucket. The command line has a second implementation, which sends these requests over HTTP.
  */
 import { MERGE_PATCH_TYPE } from "@kvorum/core/client";
 import { utf8 } from "#platform";

@@ -184,9 +184,10 @@ export class Lock implements AsyncDisposable {
 
   #lose(why = `it was not renewed in time${this.#trouble}`, cause?: unknown): void {
     this.#stop();
-    // Every call to which the program has passed the lock's `signal` rejects with this same error. So the message must
-    // not name any one call's key. And the `effect`, which says whether a failed call has written anything, is
-    // "unknown", because one of those calls may be a write that has taken effect.
+    // Every call to which the program has passed the lock's `signal` rejects with this same error. `errorAt` prefixes
+    // an error only once, so naming the lock here keeps those calls from adding their own keys to the message. The
+    // `effect`, which says whether a failed call has written anything, is "unknown", because one of those calls may be
+    // a write that has taken effect.
     const reason = new KvorumError("lock-lost", why, { effect: "unknown", cause });
     this.#lost.abort(errorAt(`the lock ${this.name} is lost`, reason));
   }

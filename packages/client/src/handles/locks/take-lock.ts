@@ -37,11 +37,11 @@ const TTL_DEFAULT_SECONDS = 30;
  */
 export const LOCK_GRACE_MS = 250;
 /**
- * Decides which error is reported if the wait for a lock times out while an attempt to acquire it is still pending. If
- * that attempt began at least this many milliseconds ago, or is the first one, the error says that there was no
- * response. Otherwise it gives the reason for which the previous attempt failed, such as another holder, because so
- * recent an attempt may only have run out of time, and is no sign of an outage. But a write of the lock that has had no
- * response is reported in either case, since it may have acquired the lock.
+ * If the wait for a lock times out during an attempt to acquire it, the age of that attempt decides which error is
+ * reported. An attempt that is younger than this many milliseconds may only have run out of time, so the error of the
+ * previous attempt is reported, such as that another holder had the lock. For an older attempt, or the first one, the
+ * error says that the cluster has not responded. A write of the lock that has had no response overrides both, and gives
+ * a timeout with the effect "unknown", since it may have acquired the lock.
  */
 const OBSTACLE_FRESH_MS = 1_000;
 /** The longest delay, in milliseconds, that `setTimeout` supports. A timer with a longer one fires at once. */

@@ -129,21 +129,22 @@ export class Waiter {
     this.#lookedMs = nowMs;
     if (this.#isLastTry) return found;
     if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
-    // The lock is free, and this waiter may try to acquire it. If it has tried before, it has lost a race, so it joins
-    // the queue. Otherwise it might always find the lock free, never queue, and always lose the race to acquire it. As
-    // always, it joins an empty queue only after `SHORT_WAIT_MS`.
+    // The lock is free, and this waiter may try to acquire it. If it has tried before, someone else was faster then, so
+    // it also joins the queue (an empty one only after `SHORT_WAIT_MS`). Without that, a slow waiter might find the
+    // lock free at every poll, never join the queue, and always be too late.
     if (this.#hasTried) this.#join();
     this.#hasTried = true;
     return undefined;
   }
 
   /**
-   * Removes this waiter from the lock's queue after it has acquired the lock. It also removes the waiters that it has
-   * overtaken, if they seem dead because they have left the lock free for too long; any that are alive join again. A
-   * waiter with a short timeout has not watched them for long enough to know, and assumes that they are dead if it has
-   * never seen the lock held or the queue advance. Otherwise the dead entries would stay, and every call with a short
-   * timeout would wait for them in vain. It removes nothing if this waiter has never joined the queue, and never
-   * rejects.
+   * Removes this waiter from the lock's queue after it has acquired the lock. It does nothing if the waiter has never
+   * joined the queue, and never rejects.
+   *
+   * It also removes the waiters that were still ahead of it, if they seem dead; any that are alive join again. They
+   * seem dead if they have left the lock free for too long. A waiter with a short timeout cannot watch them for that
+   * long, so they also seem dead if it has never seen the lock held or the queue advance. Otherwise the dead entries
+   * would stay, and every call with a short timeout would wait for them in vain.
    */
   leave(): Promise<void> {
     const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
@@ -197,8 +198,9 @@ export class Waiter {
   }
 
   /**
-   * Sends a request on the queue's key, and updates this waiter's view from the response. If one is already pending, it
-   * returns that instead, so that requests do not pile up while the key's owners are down.
+   * Sends a request on the key that stores the lock's queue of waiters, and notes from the response which waiters are
+   * ahead of this one. Errors are ignored. If such a request is already pending, it returns that instead, so that
+   * requests do not pile up while the key's owners are down.
    */
   #ask(request: () => Promise<Found | undefined>): Promise<void> {
     return (this.#request ??= request()
@@ -224,10 +226,10 @@ export class Waiter {
 
 /**
  * How many milliseconds a lock must stay free before a waiter assumes that the `ahead` waiters before it in the lock's
- * queue are dead, and takes the lock. Each position adds two of the longest polling pauses: a waiter ahead may need one
- * to notice the free lock, and this waiter may overestimate by another how long the lock has been free. The time stops
- * growing after three positions. That is enough for the waiters to get the lock in their order if the first one or two
- * are dead.
+ * queue are dead, and takes the lock. The time is a margin of half the longest polling pause, plus two such pauses for
+ * each position: a waiter ahead may need one to notice the free lock, and this waiter may overestimate by another how
+ * long the lock has been free. It stops growing after three positions. That is enough for the waiters to get the lock
+ * in their order if the first one or two are dead.
  */
 function patienceMsAt(ahead: number): number {
   return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));
@@ -242,7 +244,8 @@ function compareEntries([a, aTicket]: QueuedWaiter, [b, bTicket]: QueuedWaiter):
 }
 
 /**
- * Parses the value of a queue's key into its waiters.
+ * Parses the stored queue of a lock's waiters, a JSON object that maps each waiter's ID to its ticket (its position
+ * number). A missing queue is empty.
  * @throws if the value is not JSON.
  */
 function entriesIn(queue: Found | undefined): QueuedWaiter[] {

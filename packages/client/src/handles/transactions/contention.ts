@@ -1,8 +1,9 @@
 /**
- * Computes the backoff of a transaction that has lost a race against another client, and cannot reserve its keys to
- * keep other writers away during its next run. The pause is a multiple of the time that the failed run took, so slow
- * runs, as on a busy cluster, are also repeated less often. If pauses only grew, the transactions that have lost most
- * often would try least often, and starve. So the pauses shrink again as the transaction uses up its timeout.
+ * Computes the backoff of a transaction that must run again because another client has changed a key that it had read.
+ * It is used only if the next run does not reserve its keys, which would keep other writers away. The pause is a
+ * multiple of the time that the failed run took, so slow runs, as on a busy cluster, are also repeated less often. If
+ * pauses only grew, the transactions that have failed most often would try least often, and starve. So the pauses
+ * shrink again as the transaction uses up its timeout.
  */
 
 const RUNS_MAX = 16;

@@ -25,7 +25,8 @@ export class KeyTurns {
   readonly #last = new Map<string, Promise<void>>();
   /**
    * Has an entry for each key that one of this client's queued transactions may write: the promise for the end of the
-   * last such transaction. A transaction that has read such a key expects its read to become outdated.
+   * last such transaction. A transaction that has read such a key, and is not queued yet, runs its function again
+   * instead of sending a commit that would probably fail (`mayChange`).
    */
   readonly #lastWrite = new Map<string, Promise<void>>();
 
@@ -40,7 +41,8 @@ export class KeyTurns {
   /**
    * Queues a transaction behind this client's other transactions on any of the keys in `names`, so that they do not
    * make each other run again. It joins the queues of all keys in one step, so two transactions can never wait for each
-   * other. `written` lists the keys that the transaction may write.
+   * other. `written` lists the keys that the transaction may write, so that a later one that has read any of them can
+   * learn from `mayChange` that its commit would probably fail.
    */
   take(names: readonly string[], written = names): KeyTurn {
     let end = (): void => {};

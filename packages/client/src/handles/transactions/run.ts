@@ -51,15 +51,17 @@ export interface RunOptions {
   readonly closed: AbortSignal;
   readonly send: Send;
   /**
-   * A transaction makes each bucket strongly consistent at its first use. These are the names of the buckets that it
-   * must then also make ordered, because they were opened with the option `ordered`, or because its function uses a
-   * sort key in them. The `Run` adds to this set as the function uses buckets.
+   * The names of the buckets that must support sort keys (be *ordered*), because they were opened with the option
+   * `ordered`, or because the transaction's function has used a sort key in them. A name is added when the function
+   * uses such a bucket. If the transaction has to make one of these buckets strongly consistent, as at its first use,
+   * it makes it ordered too.
    */
   readonly ordered: Set<string>;
   /**
-   * The index declarations (the option `indexes`) of the buckets that the function has used. The `Run`, which is one
-   * execution of the transaction's function, adds to this set. If the transaction is the first use of such a bucket,
-   * its request waits until the client has tried to add the declared indexes that the bucket lacks.
+   * The secondary indexes that the program has declared (with the option `indexes`) for the buckets that the
+   * transaction's function uses. An entry is added when the function uses such a bucket. If that is the bucket's first
+   * use, the transaction's request is sent only after the client has tried to add the declared indexes that the bucket
+   * lacks.
    */
   readonly declarations: Set<Declaration>;
 }
@@ -88,9 +90,10 @@ export class Run implements Transaction {
    */
   readonly named = new Map<string, Names>();
   /**
-   * The items that the transaction's function has addressed in two ways: by the key alone, and with the empty sort key.
-   * Both forms mean the same item, and share one entry in the maps of reads and writes, so perhaps only the first form
-   * is sent. But a bucket that is not ordered must reject any sort key, so `finish` sends the second form separately.
+   * The items that the transaction's function has addressed both by the key alone and with the empty sort key. Both
+   * forms mean the same item, and share one entry in `#reads` and `#writes`, so the requests may contain only the first
+   * form. But a bucket that is not ordered must reject any sort key, so `finish` sends the second form in an extra
+   * request, which fails in such a bucket.
    */
   readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
@@ -126,8 +129,9 @@ export class Run implements Transaction {
    */
   #reading: Promise<void> = Promise.resolve();
   /**
-   * The calls of `get` that have not settled. `finish` waits for them, in case the function has not, so that it can
-   * reject the transaction if code that continues after such a read still uses it.
+   * The calls of `get` that have not settled. If the transaction's function returns without awaiting one, code that is
+   * chained to it could still call `tx.put`, too late for the commit. So `finish` waits for these calls, and rejects
+   * the transaction after such a late use.
    */
   readonly #getting = new Set<Promise<unknown>>();
   #isFetching = false;
@@ -140,8 +144,9 @@ export class Run implements Transaction {
   }
 
   /**
-   * If the transaction's function has to run again: whether the keys that this run has read can probably be fetched in
-   * advance in one request (`preload`), judging by the size of their values. False if it has read none.
+   * Whether the next run of the transaction's function can probably fetch the keys of this run in advance, in one
+   * request (`preload`). It can if this run has asked for any key, and the values that it has received take at most
+   * half of a transaction's size limit.
    */
   get canBePreloaded(): boolean {
     return this.#asked.size > 0 && valueBytesOf([...this.#reads.values()]) <= sharedLimits.transactionBytesMax / 2;
@@ -232,14 +237,15 @@ export class Run implements Transaction {
   }
 
   /**
-   * Sends operations whose conditions say that this run's reads are still current. If a condition fails, it sets
-   * `contested`, so that the function runs again.
+   * Sends operations of which some have the condition that a key is unchanged since this run read it. If a condition
+   * fails, it sets `contested`, so that the transaction's function runs again.
    */
   async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
     const { failed, results } = await send(operations);
-    // If several keys have changed, take the smallest name, so that competing clients choose the same key, in whichever
-    // order they use the keys. If the next run reserves its keys against other writers, a hash of that name selects the
-    // member that it asks. So these clients all ask the same member, which lets them go one after another.
+    // If several keys have changed, take the one whose name sorts first, so that competing clients choose the same key,
+    // in whichever order they use the keys. The next run may reserve its keys, which makes other writers wait until it
+    // has committed. A hash of `contested` selects the member that grants this reservation, so the competing clients
+    // all ask the same member, which lets them go one after another.
     this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
     return results;
   }
@@ -258,9 +264,9 @@ export class Run implements Transaction {
 
   /**
    * Called when the transaction's function has returned. It waits for the reads that the function has not awaited, and
-   * then ends this run. If code that continued after such a read has used the transaction meanwhile, this method
-   * throws. That late use does not throw itself, because nobody awaits the code's promise, and an unhandled rejection
-   * would end the process.
+   * then ends this run. Code that is chained to such a read may still call `tx.put` or another method meanwhile. That
+   * is a mistake of the program, for which this method throws. The late call does not throw itself, because nobody
+   * awaits that code, and an unhandled rejection would end the process.
    */
   async finish(): Promise<void> {
     this.#hasReturned = true;
@@ -270,9 +276,9 @@ export class Run implements Transaction {
     } while (this.#getting.size > 0);
     this.end();
     if (this.#isUsedLate) refuse(ENDED);
-    // An item that was addressed both with and without the empty sort key may have been sent only without it. Send it
-    // with the sort key too, so that a bucket that is not ordered rejects the transaction, as it must for any sort key
-    // (I436).
+    // The function may have addressed an item both by its key alone and with the empty sort key. Both mean the same
+    // item, so the requests may contain only the first form. But a bucket that is not ordered must reject any sort key
+    // (I436), so send a check of the item in the second form, which fails in such a bucket.
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 
@@ -324,7 +330,9 @@ export class Run implements Transaction {
       return known;
     }
     const fetch = (): Promise<void> => this.#fetch();
-    // A failed request fails the reads that wait for it, but not those that the function begins later.
+    // The first key that is wanted schedules a request, which follows the previous one and reads all keys that are
+    // wanted by then. It is sent even if the previous one has failed, so that this failure does not spread to later
+    // reads.
     if (this.#wanted.size === 0) this.#reading = this.#reading.then(fetch, fetch);
     this.#wanted.set(name, names);
     await this.#reading.catch((error: unknown) => {

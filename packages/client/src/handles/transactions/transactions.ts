@@ -22,7 +22,7 @@ import type { Transaction, TransactionOptions } from "./transaction.js";
 
 type Work<R> = (tx: Transaction) => R | Promise<R>;
 
-/** The transactions of one client. */
+/** Runs the transactions of one client, and queues those that use the same keys. */
 export class Transactions {
   readonly #turns = new KeyTurns();
 
@@ -50,9 +50,10 @@ export class Transactions {
     let losses = 0;
     const ordered = new Set<string>();
     const declarations = new Set<Declaration>();
-    // Send this transaction's requests to the same coordinator, except those that make or use a reservation of keys.
-    // Each member has to detect for itself that a proposer has died, so with one coordinator the transaction waits for
-    // that only once.
+    // A random number that selects one coordinator for all requests of this transaction. Each member has to detect for
+    // itself that a proposer has died, so with one coordinator the transaction waits for that only once. The exception
+    // is a run that reserves its keys against other writers: its `Reservation` selects the coordinator for its first
+    // read and its commit.
     const affinity = Math.random();
     let requests = 0;
     const sender =
@@ -74,9 +75,9 @@ export class Transactions {
       const names = [...run.named.keys()];
       const isTaken = this.#turns.isTaken(names);
       const wouldLose = this.#turns.mayChange(run.namesRead);
-      // With `wouldLose`, the transaction's function is going to run again, and may then write other keys than this
-      // time. So tell the queue of this client's transactions that every key which the function has used may be
-      // written.
+      // Join the queues of all keys that the function has used, and say which of them this transaction may write. With
+      // `wouldLose` (a queued transaction may change a key that this one has read), the function runs again, and may
+      // then write other keys than this time, so all of them are named.
       turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
       if (wouldLose) return false;
       if (isTaken) await deadline.within("turn", turn.begun);
@@ -102,10 +103,10 @@ export class Transactions {
         // for up to a second. That is done only if the transaction writes, and its keys can be read in one request.
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
         reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
-        // The first run may have failed because of another transaction of this client, so wait for those that are
-        // queued ahead on the same keys. After that wait, a further failure is probably due to other clients, so back
-        // off. If the next run reserves its keys against other writers, no pause is needed, because the member that
-        // grants the reservation queues that run's read.
+        // Wait before the next run. The first run may have failed because of another transaction of this client, so
+        // after it, wait for those that are queued ahead on the same keys. A later failure is probably due to other
+        // clients, so back off. No backoff is needed with a `reservation`, because the member that grants it queues the
+        // competing clients.
         const nowMs = now();
         if (losses === 0) await deadline.within("turn", turn.begun);
         else if (reservation === undefined)

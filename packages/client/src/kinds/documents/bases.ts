@@ -1,8 +1,9 @@
 /**
  * Implements the option `base` of a document's `put`: the result of an earlier read or write, of which the put's value
  * is an edit. Besides that result's context, the put needs the value as it was then, because programs change `value` in
- * place. So a result keeps that JSON, and a JSON copy of the result has it in the field `json`, as a result in Python
- * does (I1682). With a schema, that is so only if the schema is synchronous, and shows the stored value unchanged.
+ * place. So a result keeps the JSON of its original value, and a copy made by `JSON.stringify` has that in the field
+ * `json`, like a result of the Python client (I1682). With a schema, that is so only if the schema is synchronous, and
+ * shows the stored value unchanged.
  */
 import { textOf } from "../../base/primitives.js";
 import type { Codec } from "../../values/codecs/codec.js";
@@ -13,10 +14,11 @@ import { utf8 } from "#platform";
 import type { BaseOption, SaveBase } from "../../options/documents.js";
 
 /**
- * Makes a result usable as the option `base` of a later `put`, by attaching the JSON (`bytes`) that its value had when
- * it was returned. So that the result gets no visible field, the JSON is kept in a non-enumerable method `toJSON`,
- * which returns a copy of the result with the extra field `json`. It leaves that field out if a schema hides or changes
- * a part of the stored value, or is asynchronous.
+ * Makes `result`, which a read or write of a document returns, usable as the option `base` of a later `put`. That put
+ * needs the value as it was before the program edited it, so this attaches the value's JSON (`bytes`). The JSON is kept
+ * in a non-enumerable method `toJSON`, so the program sees no extra field, but a copy made by `JSON.stringify` has it
+ * as the field `json`. That field is left out if a schema hides or changes a part of the stored value, or is
+ * asynchronous.
  */
 export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array): R {
   const json = textOf(bytes);

@@ -2,8 +2,9 @@
  * When several updates of a key share one write, only the last one's value is stored. The value that each earlier
  * update returns is a *draft*, and needs a causal context of its own (I635).
  *
- * No context of the cluster would do. With that of the write, a put of the draft would undo the later updates. With
- * that of the read, it would apply the earlier updates twice. So a draft gets the write's context plus a random suffix,
+ * No context of the cluster would do, because a put counts as an edit of the value that its context stands for. With
+ * the write's context, a put of the draft would undo the later updates. With the read's, it would repeat the changes
+ * that the draft already contains, such as an increment. So a draft gets the write's context plus a random suffix,
  * under which this process remembers it. A put with that context applies its changes to the value that was really
  * written.
  */
@@ -18,8 +19,9 @@ import { ofEdits, recall, type Facts } from "../../values/merging/memory.js";
 type Draft = Facts["draft"];
 
 /**
- * Separates the cluster's causal context, which never contains this character, from the random suffix that
- * `draftContext` appends to it.
+ * If several updates of a document share one write, each but the last returns the write's causal context plus a random
+ * suffix, by which this process finds that update's result again (`draftContext`). This character separates the two.
+ * The cluster's contexts never contain it.
  */
 const MARK = ".";
 
@@ -40,8 +42,9 @@ export function isOfDraft(context: unknown): context is string {
 }
 
 /**
- * Returns the causal context as the cluster knows it, without the suffix that `draftContext` has added for an update
- * that shared its write with later ones. A context without such a suffix is returned as it is.
+ * Returns a causal context in the form that the cluster understands. If several updates of a document have shared one
+ * write, each but the last has returned the write's context plus a random suffix, which only this process knows
+ * (`draftContext`). This removes that suffix, and returns any other context as it is.
  */
 export function writtenContext<C>(context: C): C | string {
   return isOfDraft(context) ? context.slice(0, context.lastIndexOf(MARK)) : context;
@@ -49,7 +52,8 @@ export function writtenContext<C>(context: C): C | string {
 
 /**
  * If `context` comes from an update that shared its write with later updates, returns that update's result and the
- * value that was really written. Undefined for an ordinary context.
+ * value that was really written. A put with that context needs both, to apply its changes without undoing the later
+ * updates. Undefined for an ordinary context.
  * @throws ConditionFailedError if the context is of such an update, but this process does not remember the two values.
  */
 export function draftOf(context: unknown): Draft | undefined {
@@ -66,10 +70,10 @@ export function refuseDraft(changed = "the document"): never {
 /**
  * Rebases an edit of a value that was never stored. `seen` is that value, such as the result of an update that shared
  * its write with later updates. `written` is what was stored instead, and `edited` is the program's edit of `seen`.
- * Writing `edited` as it is would undo the changes that only `written` has. So a three-way merge applies the changes
- * from `seen` to `edited` to the value `written`.
- * @throws ConditionFailedError if those changes conflict with the changes from `seen` to `written`, unless `decide`
- * resolves that.
+ * Writing `edited` as it is would undo the changes that only `written` has. So this returns the three-way merge of
+ * `written` and `edited`, with `seen` as their ancestor. The optional `decide` picks the value for a path on which they
+ * conflict.
+ * @throws ConditionFailedError if a conflict remains.
  */
 export function rebased(
   { seen, written, rules }: Draft,

@@ -69,10 +69,10 @@ export class Editing<T> {
     const operationId = isNamed ? saveIdOf(steps.transport.primitives, readName) : undefined;
     const token = withoutReadName(context);
     // To tell what this put changes, the owner must know the value that the program has edited. Normally the put
-    // carries the versions that were read, which this process has cached with their change records. The plain JSON from
-    // the option `base` is sent only if they are no longer cached, or if the program has edited the value of an earlier
-    // save that was never stored as it was, because the owner applied that save's changes to a newer document
-    // (`unstored`).
+    // carries the versions that were read, which this process has cached. The JSON from the option `base` is sent
+    // instead in two cases. One is that those versions are no longer cached. The other (`unstored`) is that the program
+    // has edited the value of an earlier put, and no version has that value, because the owner applied that put's
+    // changes to a newer document.
     const needsBase = readName?.[0] === readKinds.unstored || recall(token, "state") === undefined;
     try {
       return token === null || token === "" || readName?.[0] === readKinds.nothing
@@ -101,9 +101,9 @@ export class Editing<T> {
     const firstValue = async (): Promise<Typed | undefined> =>
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
     // If possible, run the patch in the client, as an update, which writes exactly the value that the schema has
-    // validated. That is not done if the patch is invalid, has options that an update lacks, or the document has
-    // conflicts. A patch that assigns a conflicting path must resolve that conflict. But an update sends only the
-    // resulting value, from which the owner could not tell which paths the patch has assigned.
+    // validated. That is not done if the patch is invalid (`problem`), or has options that an update lacks. Nor is it
+    // done if the document has conflicts: a patch resolves the conflict at each path that it assigns, but an update
+    // sends only the resulting value, from which the owner could not tell which paths those are.
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
       const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
@@ -175,9 +175,9 @@ export class Editing<T> {
       for (const read of new Set([seen, current])) await checkDecision(steps.codec, read, bytes, deadline);
       return send(bytes);
     }
-    // The schema rejects the value that merging the siblings gives, and the client has shown that as a conflict. The
-    // cluster has no schema, and so does not know of this conflict. The conflict is therefore resolved by writing a
-    // whole value, normally with a put that replaces all versions.
+    // `view.only` is set, so the program's schema rejects the merge of the siblings, and the client has shown that as a
+    // conflict of the whole document. The cluster does not run that schema, and so knows of no such conflict. It is
+    // therefore resolved by writing a whole value, normally with a put that replaces all versions.
     if (entries.some(([path, value]) => path !== "" || value === undefined))
       throw new ValidationError(
         "bad-parameter",
@@ -230,8 +230,8 @@ export class Editing<T> {
 
   /**
    * Writes `value` as an edit of the document as it was in the read that returned `options.context`. Without a context,
-   * it replaces the document. `json` is the value of that read. It is given only if the owner could not otherwise tell
-   * what the edit has changed, and is then sent with the write.
+   * it replaces the document. `json` is the value that this earlier read returned. The caller passes it only if the
+   * owner needs it to tell what the edit has changed, as when this process no longer has that read's versions to send.
    */
   async #save(
     value: T,

@@ -8,11 +8,12 @@ import type { ReadResult } from "../../base/results/read-result.js";
 import { shownBy, type View } from "./view.js";
 
 /**
- * Decides what a put of `written` replaces after a read that showed only one version (`view`), because the schema
- * rejects the merged value. Returns the dot of that version if the put should replace only it, so that the changes in
- * its siblings, which `written` lacks, are not lost. Returns undefined if the put replaces all versions that were read.
- * That is the case after an ordinary read, and also if `written` changes a part that the other versions have changed
- * too, because the caller has then merged them by hand.
+ * If the schema rejects the merge of a document's siblings, a read shows only one of them (`view.only`). This decides
+ * which versions are replaced by a put of `written`, the program's edit of that sibling.
+ *
+ * It returns that sibling's dot if the put should replace only it, so that the changes in the others are not lost. It
+ * returns undefined if the put replaces all versions that were read. That is so after an ordinary read, and also if
+ * `written` changes a part that the other siblings have changed too, which is taken as a merge by hand.
  */
 export function editedAlone(read: ReadResult, view: View | undefined, written: Uint8Array): string | undefined {
   if (view?.only === undefined) return undefined;
@@ -21,8 +22,9 @@ export function editedAlone(read: ReadResult, view: View | undefined, written: U
 }
 
 /**
- * Whether some part of `shown`, the one sibling that a read has returned, is changed both by the caller's edit of it
- * (`next`) and by the merge of all siblings (`merged`). If so, the caller is taken to have merged the siblings by hand.
+ * Whether a program's edit (`next`) changes a part of the document that the siblings which it was not shown have
+ * changed too. `shown` is the one sibling that its read has returned, and `merged` is the merge of all siblings. If so,
+ * the program is taken to have merged the siblings by hand, and its put replaces them all.
  */
 function overlaps(shown: Json | undefined, next: Json | undefined, merged: Json | undefined): boolean {
   if (sameJson(shown, next) || sameJson(shown, merged)) return false;

@@ -37,11 +37,11 @@ import { documentOf, valueIn, viewOf, type View } from "./view.js";
  */
 const FRAME_SPARE_BYTES = 256 * 1024;
 /**
- * The largest state of a key, in bytes, that an editor's save includes unasked while its web page is unloading. An
- * editor keeps a document open, and saves its changes in the background. The owner needs the state that was edited to
- * tell what a save has changed, but soon after a read it normally has that state, and otherwise asks for it. An
- * unloading page could no longer respond. Larger states are still left out, because they could keep the page from
- * sending its remaining values in time.
+ * An editor keeps a document open, and saves its changes in the background. To tell what a save has changed, the owner
+ * needs the state of the key that was edited. Soon after a read it normally has that state, so the save leaves it out,
+ * and the owner asks for it if necessary. But a web page that is unloading could no longer respond, so its saves
+ * include the state if that has at most this many bytes. A larger one could keep the page from sending its remaining
+ * values in time.
  */
 const LAST_STATE_BYTES_MAX = 4 * 1024;
 
@@ -56,13 +56,15 @@ export type Edited = WriteResult & { readonly after: ReadResult };
 
 interface Saving {
   /**
-   * The causal context of the value that an editor's save starts from, and a state of the key that includes the
-   * versions which that context covers. The owner needs those versions to tell what the save has changed.
+   * What is being edited: the causal context of that value, and a state of the key that includes the versions which the
+   * context covers. The owner needs those versions to tell what the save, a background write of a document's editor,
+   * has changed.
    */
   readonly from: { readonly context: string; readonly read: ReadResult };
   readonly idempotencyKey: string;
   /**
-   * Set if this save edits the value of an earlier save that has no response, and so no context, yet. It is the earlier
+   * Set if this save, a background write of a document's editor, builds on an earlier save whose response has not
+   * arrived yet, so that its context is unknown. That happens when the web page is about to unload. It is the earlier
    * save's idempotency key, by which the owner finds that write. `from` is then what the earlier save started from.
    */
   readonly follows?: string | undefined;
@@ -91,10 +93,10 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Reads a key. `turn` is given only for the read of an update, and says for how long the update has been losing races
-   * against other writes (`lostForMs`). Under contention, one node queues the key's updates, and uses this time to let
-   * the oldest go first. The read may wait in that queue, so it ignores the option `hedge`, which would send it to a
-   * second node after a fixed delay.
+   * Reads a key. `turn` is given only for the read of an update. Its `lostForMs` is 0 in the first attempt, and once a
+   * concurrent write has made an attempt fail, the milliseconds since the update began. Under contention, one node
+   * queues the key's updates, and uses this time to let the oldest go first. Such a read may wait in that queue, so it
+   * ignores the option `hedge`, which would send it to a second node after a fixed delay.
    */
   async read(
     key: Key,
@@ -150,9 +152,9 @@ export class DocumentSteps<T> implements Target<T> {
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     const context = contextText(done.context);
-    // A put returns the same context that it was given if the owner has applied its changes to a newer document, so
-    // that no stored version has the caller's value. That context still stands for the earlier read, so the versions
-    // that are cached under it must not be replaced.
+    // If the owner has applied a put's changes to a newer document, no stored version has the caller's value, and the
+    // put returns the context that it was given. That context still stands for the earlier read, so return here, and do
+    // not overwrite this process's cached copy of that read with the new state.
     if (action === "put" && context === options.context) return done;
     // Remember the key's versions after this write. A later put with this write's context normally sends them along,
     // because the owner needs them to tell what that put has changed, and may no longer have them.
@@ -163,10 +165,11 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Sends one save of an editor, the object that keeps a document open and writes its changes in the background.
-   * `isRecent` says that the state which the save edits was the newest a moment ago, so the owner probably still has
-   * it. The save is then sent without that state, and sent again with it only if the owner asks for it (I1253). The
-   * exceptions are a save that creates the document, and one with a small state from a page that is unloading.
+   * Sends one save of an editor, the object that keeps a document open and writes its changes in the background. The
+   * owner needs the edited state of the key to tell what the save has changed. With `isRecent`, that state was the
+   * newest a moment ago, so the owner probably still has it. The save is then sent without it, and sent again with it
+   * only if the owner responds with `not-found` (I1253). This first attempt is skipped if the save creates the
+   * document, or if the state is small and the web page is unloading, and so could not send a second request.
    */
   async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
     const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
@@ -189,9 +192,9 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Saves a document that an editor has found missing, with a write that replaces no version. Its change record needs
-   * the bucket's merge rules, which came with the read in `from`. The response to such a write lacks the key's new
-   * state, so the key is read afterwards.
+   * Creates a document for an editor (the object that keeps a document open and saves it in the background) whose read
+   * `from.read` has found none. The write replaces no version. Its change record needs the bucket's merge rules, which
+   * came with that read. The response to such a write lacks the key's new state, so the key is read afterwards.
    */
   async #create(key: Key, { bytes: value, contentType }: Edit, { from, idempotencyKey }: Saving): Promise<Edited> {
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
@@ -201,8 +204,8 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Sends the delete of a document that the program has open in an editor. The request is safe to repeat at any time,
-   * because it removes only the versions that its context covers.
+   * Sends the delete of a document that the program has open in an editor. The request needs no idempotency key. It
+   * removes only the versions that `context` covers, so even a late repetition cannot remove a newer write.
    */
   async delete(key: Key, context: string): Promise<void> {
     await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
@@ -247,8 +250,9 @@ export class DocumentSteps<T> implements Target<T> {
 }
 
 /**
- * Rethrows the error of a follow-up request with the effect `unknown`. That request may have had no effect, but the
- * write before it may have been applied.
+ * Rethrows `error` with the effect `unknown`. It is for a request that follows a write in the same call, such as a read
+ * of the result. That request may have had no effect, but the write may have been applied, so the program must not be
+ * told that nothing was written.
  */
 function inDoubt(error: unknown): never {
   throw Object.defineProperty(error, "effect", { value: "unknown" });

@@ -23,9 +23,9 @@ export class DocumentRequests implements Requests {
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   readonly #ifExists: boolean;
   /**
-   * The key and context of this update's last read, if that read was retried or followed a lost race, in which another
-   * write came between the update's read and its write. After such a read the owner makes other updates of the key wait
-   * until this one has sent its write, or a timeout has passed. So `release` tells the owner if no write follows.
+   * The key and context of this update's last read, while the owner makes other updates of the key wait for this one's
+   * write. The owner does so, until a timeout, if the read was a retry: of a failed request, or of the whole update
+   * after a concurrent write has made it fail. If no write follows, `release` uses these values to end the wait.
    */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 
@@ -52,9 +52,10 @@ export class DocumentRequests implements Requests {
   }
 
   /**
-   * After a read that followed a lost race, the owner makes other updates of the key wait for this one's write. If no
-   * write follows, for example because every `change` function has thrown, this sends an empty update, which lets them
-   * proceed. If that request fails, the owner stops waiting after a timeout.
+   * Tells the owner that no write will follow this update's last read, for example because every `change` function has
+   * thrown. If that read was a retry, as after a concurrent write has made the update fail, the owner makes other
+   * updates of the key wait for the write (`#turn` is then set). An empty update lets them proceed. If that request
+   * fails, the owner stops waiting after a timeout.
    */
   release(): void {
     if (this.#turn === undefined) return;
@@ -112,8 +113,9 @@ export class DocumentRequests implements Requests {
           : draftContext(written.version, { seen: own.bytes, written: held.bytes, rules });
         const { bytes, contentType } = own;
         const alone = { bytes, contentType, version, expires: own.expires, questions: view?.questions ?? [] };
-        // The result to return if decoding the document after the write fails: the value as this update wrote it. The
-        // write has succeeded, so the call must not fail if the schema rejects what others have written since.
+        // The fallback result: the value as this update has produced it. It is returned if the document after the write
+        // cannot be decoded, as when the schema rejects a concurrent version of another writer. The write has
+        // succeeded, so the call must not fail for that.
         const asWritten = (): Document<unknown> => documentOf(steps.codec, value, alone, ownTrace);
         try {
           // The last of the updates that share the write returns what a read would, including concurrent versions of

@@ -1,10 +1,10 @@
 /**
  * Validates a patch against the schema with which the program has opened the bucket, and which only the client knows.
- * The client applies the patch itself to the value that a read returns, and runs the schema on the result before
- * anything is written (I632, I1190).
+ * The client reads the key, applies the patch itself, and runs the schema on the result before anything is written
+ * (I632, I1190).
  *
- * A patch's *start* is the value to which it must be applied: the stored value, after the schema's migration and with
- * the defaults that the patch needs.
+ * In this file, a patch's *start* is the value to which it must be applied. That is the stored value, converted with
+ * the option `migrate` if the schema rejects it, and with those of the schema's defaults that the patch needs.
  */
 import {
   isJsonObject,
@@ -139,8 +139,9 @@ export function fitsUpdate({ idempotencyKey, expires }: PatchOptions): boolean {
 }
 
 /**
- * Turns a patch into an update that applies it in the client. Unlike a patch that an owner applies, the update writes
- * exactly the value that the schema has validated.
+ * Turns a patch into an update that applies it in the client, and writes exactly the value that the schema has
+ * validated. If an owner applied the patch instead, another write could come between the validation and the patch, and
+ * the result might be invalid.
  */
 export function patchAsUpdate<T, Result>(
   place: Target<T>,
@@ -194,9 +195,10 @@ export function patchStart<T>(
 }
 
 /**
- * Returns the value to apply a patch to: `start`, the stored value with the schema's migration and defaults, if there
- * is one, and otherwise the stored value `old` itself. For a missing document, the result stays undefined unless the
- * schema has added defaults.
+ * Returns the value to apply a patch to. That is `start`, the stored value after the schema has migrated it and added
+ * defaults, or if there is no `start`, the stored value `old` itself. For a missing document, `start` is made from `{}`
+ * (`NO_FIELDS`). If the schema has added nothing to that, the result is undefined, so the document still counts as
+ * missing.
  */
 export function startOr(start: Start | undefined, old: Typed | undefined): Typed | undefined {
   return start === undefined || start.bytes === NO_FIELDS.bytes

@@ -84,7 +84,8 @@ export async function patched<T>(
       return versions
         .send(key, start.bytes, writing, old && versions.basisOf(read), "assign")
         .catch((error: unknown) => {
-          // Another writer has created the key meanwhile, so the patch applies to that value.
+          // Ignore `exists`: another writer has created the key since the read, and the patch is then applied to that
+          // writer's value.
           if (!(error instanceof KvorumError && error.code === "exists")) throw error;
         });
     };

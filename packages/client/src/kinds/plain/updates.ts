@@ -1,6 +1,6 @@
 /**
- * Implements `update` and `touch` of eventually consistent buckets, which read a key and write it again. They use the
- * per-key queue of `updating/`, like the updates of registers and documents, but their write is unconditional.
+ * Implements `update` and `touch` of eventually consistent buckets, which read a key and write it again. They wait in a
+ * per-key queue (calls/updating/), like the updates of registers and documents, but their write is unconditional.
  */
 import type { Codec } from "../../values/codecs/codec.js";
 import type { Source } from "../../values/codecs/edits/source.js";
@@ -25,13 +25,13 @@ import { Versions, type Current } from "./versions.js";
 
 /**
  * The per-key queues of updates. All clients of the process share them, so that the process's updates of a key run one
- * after the other. A {@link Counter} relies on that: its value has one total for each process, and two concurrent
- * updates of that total would lose an increment.
+ * after the other. A {@link Counter} relies on that. Each process counts in an entry of its own, and a merge keeps the
+ * higher value of each entry, so two concurrent updates from one process would lose an increment.
  */
 const lines = new UpdateLines();
 const NO_BYTES = new Uint8Array(0);
 
-/** One call of `update`. */
+/** One call of `update` on an eventually consistent bucket: its read, its write, and the coding of its value. */
 export class BucketUpdate<T> implements Target<T>, Requests {
   readonly name: string;
   readonly transport: Transport;
@@ -116,19 +116,20 @@ export class BucketUpdate<T> implements Target<T>, Requests {
         version,
         expires: current.found.expires,
       },
-      // Decides which queued updates may use this read and share its write. The first must be the one that has read,
-      // because another may have a different resolver. Further updates may join only if the read has a context, which
-      // it lacks if the key was never written. All but the last update of a shared write return the read's context to
-      // their callers, and would otherwise have none to return.
+      // Decides which queued updates may use this read and share its write. The first must be the update that has made
+      // the read, because its resolver has produced the value, and another's might differ. Further updates may join
+      // only if the read has a context (`version`), which it lacks if the key was never written. That is because all
+      // but the last update of a shared write must return the read's context to their callers.
       admits: ({ requests }, isFirst) => (isFirst ? requests === this : version !== ""),
       write: (held, options, within) => this.write(key, basis, held, options, within),
     };
   }
 
   /**
-   * Called if decoding or resolving the read has failed with `refusal`. If the schema may be the cause, this resolves
-   * the versions again without the schema. If the schema rejects that result too, the update's function gets the value
-   * as it is stored, and must make it valid (updating/repair.ts).
+   * Lets an update repair a value that the schema rejects. It is called if decoding or resolving the read has failed
+   * with the error `refusal`, and resolves the versions again without the schema. If the schema rejects that result
+   * too, the update's function gets it unvalidated, and must return a valid value (calls/updating/repair.ts). This
+   * rethrows `refusal` if the schema cannot have caused it, or if resolving fails again.
    */
   protected async unchecked(
     refusal: unknown,
@@ -141,8 +142,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       const versions = new Versions(this.name, this.transport, { codec }, this.versions.lwwAdvice);
       const current = await versions.resolvedOf(key, read, resolve);
       if (current === undefined || read.siblings.length === 1) return current;
-      // Encode the result anew. The stored bytes of a sibling may not match it, because a resolver may have merged into
-      // that sibling's value in place.
+      // Encode the resolver's result instead of using `current.stored`. A resolver may have returned one sibling's
+      // value after merging the others into it in place, and that sibling's stored bytes would lack those changes.
       const value = await encoded(codec, current.found.value, read.contextText);
       return { ...current, stored: { value, contentType: codec.contentType } };
     } catch {
@@ -197,8 +198,9 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       },
       resultOf: (value, own, trace, { requests }): Resolved<unknown> => {
         const call = requests as BucketUpdate<unknown>;
-        // Only the last update in the write gets the write's context. The earlier ones get the context of the read.
-        // Otherwise their callers could make a put that replaces the later updates, which they have not seen.
+        // Builds the result of one of the queued updates that share this write. Only the last of them
+        // (`own === written`) returns the write's context, and the earlier ones return that of the read. Otherwise
+        // their callers could make a put that replaces the later updates, which they have not seen.
         const seen = own === written ? written.version : read.contextText;
         if (own !== written) call.versions.remember(basis);
         const siblings = call === this ? Math.max(1, read.siblings.length) : 1;

@@ -30,15 +30,19 @@ import type { BucketOptions, PutOptions, ReadOptions } from "../../options/bucke
 import { encodedAfter, rememberSiblings, rememberSource, sourceOf } from "../../calls/sources.js";
 import { decoded, decodedSiblings, encoded, encodedEdit, resolved } from "../../calls/values.js";
 
-/** The outcome of decoding and resolving a read: the result for the program, and where its value came from. */
+/**
+ * The value that results from decoding a read's siblings and merging them with the resolver. `found` is what the
+ * program gets, and the other fields say which stored data that came from.
+ */
 export interface Current<T> {
   readonly found: Resolved<T>;
   /** The siblings from which the resolver has made the value. They determine its content type and its expiry. */
   readonly sources: readonly RawSibling[];
   /**
-   * The stored bytes that the value came from: those of the one sibling that the resolver has chosen, or else those of
-   * the last merge that it has run. Undefined if there is neither. They let a later write keep the stored fields that
-   * decoding drops. The bytes may not match the value, because a resolver can modify it, or build another from it.
+   * The stored bytes that the value came from, which let a later write keep the fields that decoding drops. They are
+   * those of the one sibling that the resolver has chosen, or else the result of its latest merge of the siblings'
+   * bytes. Undefined if there is neither. The bytes may not match the value, because a resolver can modify the value,
+   * or build another from it.
    */
   readonly stored: Stored | undefined;
 }
@@ -140,9 +144,9 @@ export class Versions<T> {
     const given = this.#encoded(key, value, options, deadline);
     if (!(given instanceof Promise)) return this.send(key, given, writing, basis);
     return given.then((bytes) => {
-      // The write's change record is computed from the read that returned its context. If that read was not cached
-      // before encoding (`basis`), look again: encoding with a schema may have read the key, and found exactly the
-      // state that the context stands for.
+      // The write's change record is computed from the cached read that returned `options.context`. If the cache had
+      // none before encoding (`basis`), look in it again. Encoding with a schema may have read the key meanwhile, and
+      // found exactly the state that this context stands for.
       const read = basis ?? (this.#isRecorded ? recentRead(options.context) : undefined);
       return this.send(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, read);
     });

@@ -18,9 +18,10 @@ export class ConsistentKinds extends BucketKinds {
   protected readonly kind = "consistent";
 
   /**
-   * Runs `read`, a read of `key` or of its items. At the client's first use of the bucket, it first makes the bucket
-   * strongly consistent. If the bucket has been deleted since, it resolves with undefined, and does not create the
-   * bucket again.
+   * Runs `read`, a strongly consistent read of `key` or of the items under it. At the client's first use of the bucket,
+   * it first makes the bucket strongly consistent. If the bucket is deleted after that first use, the read is rejected,
+   * because a deleted bucket counts as eventually consistent. This then resolves with undefined, as for a missing key,
+   * and does not create the bucket again.
    */
   reading<T>(
     bucket: string,
@@ -61,8 +62,9 @@ export class ConsistentKinds extends BucketKinds {
 
   /**
    * Makes sure that the bucket is strongly consistent, like {@link ensure}, but reads its settings again even if they
-   * are cached, provided that the token may read them. Lists and watches need this, because their requests do not say
-   * which kind of bucket they expect, so no member would reject them in an eventually consistent one.
+   * are cached, provided that the token may read them. If the bucket has been deleted, this creates it again. It serves
+   * lists and watches, whose requests do not say which kind of bucket they expect, so no member would reject them in an
+   * eventually consistent one.
    */
   confirm(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.get(bucket) === true) this.known.delete(bucket);

@@ -12,10 +12,11 @@ import type { ConsistentPatchOptions } from "../../options/consistent.js";
 import { heldIn, type Registers } from "./registers.js";
 
 /**
- * Reads the key, validates the patch against its value, and returns the patch and the options to send. If the schema
- * has to migrate the value or add defaults, that value is written first. A condition on a specific version, or
- * `ifAbsent`, would then fail, so in the returned options it is replaced by the version of that write. A patch whose
- * condition does not hold is returned unchecked, for the owner to reject.
+ * Reads the key, checks that the schema accepts the patched value, and returns the patch and the options to send. If
+ * the schema has to migrate the stored value or add defaults to it, that converted value is written first. This write
+ * would make the caller's own condition (a specific `ifVersion`, or `ifAbsent`) fail, so the returned options require
+ * the version of this write instead. A patch whose condition does not hold is returned unchecked, for the owner to
+ * reject.
  */
 export async function preparedPatch<T>(
   registers: Registers<T>,

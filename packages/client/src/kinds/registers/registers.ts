@@ -56,15 +56,18 @@ export class Registers<T> {
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
-  /** Whether the bucket must be created as an ordered bucket, if a call for this key is the one that creates it. */
+  /**
+   * Whether the bucket must be created as an ordered one, which supports sort keys, if a call for this key is the one
+   * that creates it.
+   */
   wantsOrder(key: Key): boolean {
     return this.options.ordered === true || hasSort(key);
   }
 
   /**
-   * Prepares a call that lists or counts keys. It checks the options, and at the client's first use of the bucket,
-   * makes that strongly consistent. Later calls of `keys` and `entries` check again that it still is, unless it was
-   * deleted. Returns a copy of the options, with the bucket's timeout as the default.
+   * Prepares a call that lists or counts keys, and returns a checked copy of its options, with the bucket's timeout as
+   * the default. At the client's first use of the bucket, it makes the bucket strongly consistent. For `keys` and
+   * `entries`, it checks each later time that the bucket still is, but does not create it again if it has been deleted.
    */
   async listing<O extends CallOptions>(
     call: "keys" | "consistent entries" | "consistent range" | "consistent find" | "consistent count",
@@ -73,8 +76,9 @@ export class Registers<T> {
   ): Promise<O> {
     options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
-    // A range or a find need not read the bucket's settings again to notice a deletion. A deleted bucket is not
-    // ordered, so members reject a range in it, and a find fails because its index is gone.
+    // `keys` and `entries` must read the bucket's settings each time, because members would also serve them if the
+    // bucket had been deleted and refilled as an eventually consistent one. The other calls need not: after a deletion,
+    // members reject a range because the bucket is no longer ordered, and a find because its index is gone.
     const check = call === "keys" || call === "consistent entries" ? "confirmUnlessDeleted" : "ensureOnce";
     await at(this.name, this.kinds[check](this.name, isOrdered, this.deadline(options)));
     return { ...options, timeout: options.timeout ?? this.options.timeout };
@@ -107,10 +111,10 @@ export class Registers<T> {
   /**
    * Reads a register. An ordinary read resolves with undefined if the bucket has been deleted.
    *
-   * `lostForMs` is set only for the read of an update: to 0 in its first attempt, and after a lost race to the
-   * milliseconds since the update began. Under contention, one member queues the key's updates, and uses this time to
-   * let the oldest go first. The read may wait in that queue, so it ignores the option `hedge`. Because a write will
-   * follow, it creates a deleted bucket again.
+   * `lostForMs` is set only for the read of an update. It is 0 in the first attempt, and once a concurrent write has
+   * made an attempt fail, it is the milliseconds since the update began. Under contention, one member queues the key's
+   * updates, and uses this time to let the oldest go first. Such a read may wait in that queue, so it is not also sent
+   * to a second node (the option `hedge`). Because a write will follow, it creates a deleted bucket again.
    */
   read(
     key: Key,
@@ -131,7 +135,10 @@ export class Registers<T> {
       : this.kinds.using(this.name, this.wantsOrder(key), deadline, send);
   }
 
-  /** Writes or patches a register, or deletes it if `bytes` is undefined. */
+  /**
+   * Writes `bytes` to a register, or with `options.patch` applies them to it as a patch. If `bytes` is undefined, it
+   * deletes the register.
+   */
   write(
     key: Key,
     bytes: Uint8Array | undefined,
@@ -163,8 +170,8 @@ export class Registers<T> {
   }
 
   /**
-   * Encodes a value for a write. If the value is an edit of a stored one, `version` and `source` describe that stored
-   * value. With a schema, the parts that the program has not changed then stay as they are stored.
+   * Encodes a value for a write. If the value is an edit of a stored one, `version` is that one's version, and `source`
+   * has its stored bytes. With a schema, the parts that the program has not changed then stay as they are stored.
    */
   encoded(
     value: T,
@@ -222,7 +229,10 @@ export function heldIn({ siblings: [only], version = "" }: ReadResult): Held | u
   return only && { bytes: only.received, contentType: only.contentType, version, expires: only.expires };
 }
 
-/** Extracts the value from one operation of a transaction, or from its result. Returns undefined if it has none. */
+/**
+ * Returns the encoded value, with its content type, version and expiry, that a transaction's read has found or its put
+ * will write. Returns undefined if there is none, as for a missing key or a delete.
+ */
 export function heldFrom({ value, contentType = "", version = "", expiresAtMs }: OperationResult = {}):
   | Held
   | undefined {

@@ -1,7 +1,8 @@
 /**
  * The read and the write of an update whose compare-and-set has failed several times. The owner queues competing
- * updates, but puts and patches bypass that queue, and could starve an update forever. So the update now runs as a
- * transaction that reserves its key, which makes other writers wait for up to a second (I385).
+ * updates, but puts and patches bypass that queue, and could starve an update forever. So such an update sends its read
+ * and its write as transactions. The read reserves the key, which makes other writers wait until the write, for up to a
+ * second (I385).
  */
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../../base/errors.js";
@@ -26,8 +27,9 @@ export class UpdateReservation extends Reservation {
   }
 
   /**
-   * Writes the value in a transaction. That also ends the reservation by which `read` has made the key's other writers
-   * wait. It takes the same arguments as {@link Registers.write}.
+   * Writes the update's result, as a transaction with one operation. The preceding `read` has reserved the key, so that
+   * its other writers wait, and this write ends that reservation. It takes the same arguments as
+   * {@link Registers.write}.
    */
   async write(
     key: Key,

@@ -7,9 +7,9 @@ import { UpdateReservation } from "./reservation.js";
 
 /**
  * After this many failed compare-and-sets, an update reserves its key, which makes all other writers wait from its read
- * until its write, for up to a second. An update can lose twice to other updates: once before the owner queues it, and
- * once if the owner lets several queued updates read at the same time. Further losses are to puts and patches, which
- * only a reservation holds back.
+ * until its write, for up to a second. The owner queues competing updates, so these can make an update fail twice: once
+ * before it is queued, and once if the owner lets several queued updates read at the same time. Further failures are
+ * due to puts and patches, which bypass that queue, and which only a reservation holds back.
  */
 const LOSSES_TO_RESERVE = 3;
 
@@ -17,9 +17,10 @@ export class RegisterRequests implements Requests {
   readonly sharing = ["register"];
   #reservation: UpdateReservation | undefined;
   /**
-   * Whether the update may still reserve its key, to make other writers wait after it has lost several races. False
-   * once such a request has been rejected as invalid, so that the update falls back to ordinary requests. That can
-   * happen because a reservation uses a transaction, whose size limit can be lower than that of a put.
+   * Whether the update may still reserve its key, which makes other writers wait, once its compare-and-set has failed
+   * several times. It becomes false if a member rejects the reserving read or its write as invalid, so that the update
+   * falls back to ordinary requests. That can happen because both are sent as transactions, whose size limit can be
+   * lower than that of a put.
    */
   #mayReserve = true;
 
