@@ -83,8 +83,8 @@ export class KvorumStore extends session.Store {
       return this.#store.write(this.#prefix + id, (old) => {
         const found = sessionIn(old);
         if (found === undefined) return old;
-        // A program may pass a cookie that has only an expiry. Keep the stored max age, so that later requests still
-        // extend the session by that duration.
+        // A program that calls `touch` itself may pass a cookie with only an expiry. Keep the stored `originalMaxAge`,
+        // the lifetime by which express-session extends the session at each later request.
         if (!hasMaxAge) cookie.originalMaxAge = found.cookie?.originalMaxAge;
         const draft = this.#draftOf({ ...found, cookie });
         return draft && { ...draft, isTouch: true };
@@ -152,16 +152,16 @@ function storedOf(data: SessionData): Stored {
 function sessionIn(stored: Stored | undefined): SessionData | undefined {
   if (stored === undefined) return undefined;
   const data = JSON.parse(strictText.decode(stored.value)) as SessionData;
-  // The expiry of the key is authoritative. The stored cookie can have an earlier one, after a slow request has saved
-  // the session.
+  // The key's expiry is the one that counts. The stored cookie can have an earlier one, because a slow request saves
+  // the cookie that it has loaded, while other requests may have extended the key's expiry since.
   if (stored.expires !== undefined && stored.expires > (expiryOf(data) ?? Infinity))
     Object.assign(data.cookie, { expires: new Date(stored.expires).toISOString() });
   return hasExpired(data) ? undefined : data;
 }
 
 /**
- * Runs `work`, and passes its result or error to a Node-style callback. The callback runs outside the promise chain, so
- * that an exception in it is not mistaken for a failure of the store.
+ * Runs `work`, and passes its result or error to a Node-style callback. The callback runs in a later tick, so that an
+ * exception in it is an ordinary uncaught exception, and not the rejection of a promise.
  */
 function answer<T>(callback: Callback<T> | undefined, work: () => Promise<T>): void {
   new Promise<T>((resolve) => resolve(work())).then(

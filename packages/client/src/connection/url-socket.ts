@@ -5,14 +5,17 @@ import type { StandardWebSocket } from "../base/platform/types.js";
 /** The largest WebSocket message that members accept. Longer data is split into pieces of this size. */
 export const PIECE_BYTES = 64 * 1024;
 /**
- * No further piece is put into the WebSocket's own send buffer while that holds this many bytes, because browsers close
- * a WebSocket whose buffer is full. Further frames stay in the connection's queue, which has a limit of its own.
+ * The socket stops sending while the WebSocket's own send buffer holds this many bytes or more, because browsers close
+ * a WebSocket whose buffer is full. Further frames wait in the connection's queue, which has a limit of its own.
  */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** How often a full WebSocket buffer is polled, because there is no event for when it has drained. */
 const DRAIN_LOOK_MS = 10;
 
-/** A WebSocket has failed to open for an unknown reason. Browsers do not reveal the reason to a page. */
+/**
+ * A WebSocket has failed to open, and browsers do not tell a page why. If this happens while the client connects, the
+ * error that the program gets lists the usual causes.
+ */
 export class UnopenedError extends Error {}
 
 interface Events {
@@ -76,8 +79,8 @@ export class UrlSocket implements FrameSocket {
       const bytes = new Uint8Array(data as ArrayBuffer);
       this.bytesRead += bytes.length;
       this.#emit("data", bytes);
-      // Also try to send what is waiting. A hidden tab delays the timer that polls the buffer, but not incoming
-      // messages.
+      // Also send any bytes that are waiting for room in the WebSocket's buffer. A timer polls for that room, but a
+      // hidden tab delays timers, and does not delay incoming messages.
       this.#send();
     });
     socket.addEventListener("error", ({ error }) => this.#fail(error));
@@ -93,12 +96,12 @@ export class UrlSocket implements FrameSocket {
       if ((socket.bufferedAmount ?? 0) >= BUFFERED_BYTES_MAX)
         return void (this.#look = setTimeout(() => this.#send(), DRAIN_LOOK_MS));
       try {
-        // Send a copy, because some WebSockets read their argument later, when the send buffer already holds other
-        // frames.
+        // Send a copy, because some WebSockets read their argument only later. By then the caller may have reused the
+        // memory of `unsent.bytes` for other frames.
         socket.send(unsent.bytes.slice(0, PIECE_BYTES));
       } catch (error) {
-        // An edge worker throws if the socket is closed. Report that in a microtask, because the caller does not expect
-        // its connection to end in the middle of a write.
+        // In edge runtimes, `send` throws if the WebSocket is closed. Report that in a microtask, because the caller
+        // does not expect its connection to end in the middle of a write.
         return queueMicrotask(() => this.#fail(error as Error));
       }
       unsent.bytes = unsent.bytes.subarray(PIECE_BYTES);

@@ -66,9 +66,9 @@ export function isUnchanged({ vector }: ReadResult, from: Branch): boolean {
 
 /**
  * Whether it is harmless to apply the changes from `before` to `after` a second time. Harmless means that at worst it
- * creates a conflict, or brings back an element that the changes add. That is not so for an increment of a counter
- * field, for example, which would be added twice. `read` supplies the bucket's merge rules, and `now` is the document's
- * current value, if that is known.
+ * creates a conflict, or adds an element again that another writer has removed since. An increment of a counter field
+ * is not harmless, for example, because it would be added twice. `read` supplies the bucket's merge rules, and `now` is
+ * the document's current stored value, if that is known.
  */
 export function isRepeatable(
   read: ReadResult,
@@ -84,9 +84,10 @@ type Value = Json | undefined;
 
 /**
  * Whether applying the change from `before` to `after` twice would double its effect. That is so if it changes a
- * counter (the merge rule `sum`). It is also so if it inserts a line into a text (the rule `text`), or an element into
- * a list that is no set and has no IDs, unless the current value `now` is known and still equals `before`. It is also
- * assumed if an object that may contain counters replaces a value of another type.
+ * counter (the merge rule `sum`), or replaces a value of another type with an object that may contain counters. It is
+ * also so if it inserts a line into a text (the rule `text`), or an element into a list whose elements are matched by
+ * position, and not by ID or as a set. Such an insertion does not count if the current stored value `now` is known and
+ * still equals `before`, because it has then not been applied.
  */
 function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
   if (after === undefined || sameJson(before, after)) return false;

@@ -31,9 +31,9 @@ export interface Branch {
   readonly bytes: Uint8Array | undefined;
   readonly context: string;
   /**
-   * All versions of the key, from the read or write that returned `context`. They include those that `context` covers,
-   * and a save can send them along. The node that coordinates the save needs them to tell what the save changes, and
-   * may no longer have them itself.
+   * All versions of the key, from the read or write that returned `context`. The node that coordinates a save compares
+   * the new value with the versions that `context` covers, to tell what the save changes. It may no longer have those
+   * versions itself, so the save can carry them.
    */
   readonly read: ReadResult;
   /**
@@ -42,19 +42,18 @@ export interface Branch {
    */
   readonly alone?: View | undefined;
   /**
-   * Set if this stored value comes from the response to a retried write whose version other writers had already
-   * replaced, so that `read` no longer has that version. The cluster could not tell what an edit of the missing version
-   * changes, and would report every difference as a conflict, even in counters. This field is then the most recent
-   * preceding stored value whose versions are known, and the user's changes at a conflicting path are saved as edits of
-   * that value.
+   * Set if `read` lacks the version that has this value. That happens if the value was written by a retried save, and
+   * other writers had replaced its version before the retry's response. Without that version, the cluster could not
+   * tell what an edit of it changes, and would report every difference as a conflict. So a change at a conflicting path
+   * is saved as an edit of `earlier`, the last preceding value whose version is known.
    */
   readonly earlier?: Branch | undefined;
 }
 
 /**
  * The user's side of a conflict: a path at which the editor shows the user's own conflicting value. Further changes at
- * that path are saved as edits of `branch`, a stored value whose causal context has not seen the other conflicting
- * values, so they leave the conflict open.
+ * that path are saved as edits of `branch`, a stored value whose causal context does not cover the other writers'
+ * conflicting versions. So such a save does not overwrite them, and the conflict stays open.
  */
 interface Side extends Pick<Conflict, "path" | "steps"> {
   readonly branch: Branch;
@@ -71,16 +70,16 @@ export interface Base {
   readonly shown: Uint8Array | undefined;
   readonly sides: readonly Side[];
   /**
-   * The conflicts that the document had in this state. Each path maps to the timestamps of its conflicting values, by
-   * which a new conflict at the same path is recognized.
+   * The conflicts that the document had in this state. Each path maps to the joined timestamps of its conflicting
+   * values. If a later state has other timestamps at a path, the conflict there is new, and may involve this user's
+   * last save.
    */
   readonly conflicts: ReadonlyMap<string, string>;
 }
 
 /**
- * A stored state of the document, decoded. If an editor without unsaved changes continued from this state, `base` would
- * be the starting point of the user's next changes, and `value` what the user sees. `stored` is what `get` would return
- * for the state.
+ * A stored state of the document, decoded. `value` is what an editor without unsaved changes shows for it, and `base`
+ * is the same state in the form from which the user's next changes start. `stored` is what `get` would return for it.
  */
 export interface Latest<T> {
   readonly base: Base;
@@ -109,8 +108,8 @@ export interface Save {
    */
   readonly side: Side | undefined;
   /**
-   * The value that the user's changes started from (`Base.shown`), after applying those changes that this write saves.
-   * Once the write is stored, whatever differs from this value is still unsaved.
+   * The document as the user saw it before their unsaved changes, plus those of the changes that this write saves. Once
+   * the write is stored, whatever differs from this in the editor's value is still unsaved.
    */
   readonly shown: Uint8Array;
 }
@@ -119,9 +118,10 @@ export class EditorBases<T> {
   readonly #entered = new EnteredFields();
   readonly #values: EditorValues<T>;
   /**
-   * Unsent changes from the offline store that the editor's value cannot show, because they were made with another
-   * schema, such as that of another version of the application. They are the difference from `seen` to `written`. Until
-   * they are stored, each save merges them into the value that it writes, so that they are not lost.
+   * Unsent changes from the offline store that the current schema drops, because they were made with another one, such
+   * as that of another version of the application. `written` is the restored document with these changes, and `seen` is
+   * the same document without them, as the editor shows it. Until they are stored, each save merges that difference
+   * into the value that it writes, so that it is not lost.
    */
   hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
 
@@ -183,8 +183,9 @@ export class EditorBases<T> {
   /**
    * Decodes an unsaved value from the offline store on the device, which may have been written with another schema. If
    * the current schema rejects it, this returns its plain JSON, and the error is reported when the editor tries to save
-   * it. Changes that decoding drops are noted in `hidden`, so that they are still saved. The first argument is the
-   * stored state that the value was edited from, and `pending` is a save of it that may already have been sent.
+   * it. If the schema drops some of the user's changes, such as a field that it does not know, those are noted in
+   * `hidden`, from where later saves add them. The first argument is the stored state that the value was edited from,
+   * and `pending` is a save of these changes that may already have been sent.
    */
   async restored({ shown, branch }: Base, { edited, input }: KeptValue, pending: Save | undefined): Promise<T> {
     const asJson = (): T => ANY_JSON.decode((edited ?? input) as Uint8Array, ANY_JSON) as T;
@@ -204,19 +205,19 @@ export class EditorBases<T> {
   }
 
   /**
-   * The value to show when an editor without unsaved changes gets the newer stored value `latest`. `input` is the value
-   * that the editor has shown so far, and the first argument has what was stored for it. The result is `latest`, except
-   * where the schema has only normalized the input, for example by trimming it. There the input stays as the user typed
-   * it.
+   * The value to show when an editor without unsaved changes gets the newer stored value `latest`. The result is
+   * `latest`, except where it differs from `input`, the value shown so far, only because the schema has normalized it,
+   * for example by trimming a text. There the input stays as the user typed it. The first argument is the stored state
+   * from before `latest`, which has the normalized form of `input`.
    */
   afterSave({ shown, branch }: Base, input: T | undefined, latest: T | undefined): Promise<T | undefined> {
     return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
   }
 
   /**
-   * The conflicts among `all` in which one of the values is the user's own, each with that value, which the editor
-   * keeps showing. A conflict is considered only if it was already the user's in the editor's previous state `before`,
-   * or if it is new (`isNew`) and concerns a field that this user has changed.
+   * Returns the conflicts among `all` in which one of the values is the user's own, each with that value, which the
+   * editor keeps showing. A conflict is considered only if the editor's previous state `before` already showed the
+   * user's value at its path, or if it is new (`isNew`) and concerns a field that this user has changed.
    */
   #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
     const shown = jsonOf(before.shown);
@@ -244,13 +245,13 @@ export class EditorBases<T> {
 
   /**
    * Applies the user's unsaved changes (from the stored state `base` to `value`) to the newer stored state `onto`, and
-   * returns the editor's new starting point and value. Where a change conflicts with `onto`, the user's value stays,
-   * and the path is noted as a {@link Side}. It is then saved as an edit of the older state, which creates the conflict
-   * in the cluster.
+   * returns the merged value, and the state that the changes start from afterwards. Where a change conflicts with
+   * `onto`, the user's value stays, and the path is noted in that state's `sides`. The change at that path is later
+   * saved as an edit of the older state, so that the cluster records the conflict.
    *
-   * It rejects if the schema rejects a value, or if a conflict cannot be kept in that way. That is so for a conflict
-   * about the order of a list, and for any conflict if the document was missing in `base`, or if the schema's
-   * migrations or defaults change either stored value.
+   * It rejects if the schema rejects a value, or if a conflict is about the order of a list. It rejects for any
+   * conflict if the document was missing in `base`, or if the schema's migrations or defaults change either stored
+   * value.
    */
   async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
     const edited = await this.#values.completed(base.shown, base.branch, value);
@@ -291,9 +292,9 @@ export class EditorBases<T> {
 
   /**
    * Builds the next write that saves the user's changes, which are the difference from the stored state that they start
-   * from (the first argument) to `value`. If the user has changed a path that is in conflict (one of `sides`), the
-   * write saves only that change, as an edit of the user's own conflicting version. The other changes then follow in
-   * later writes.
+   * from (the first argument) to `value`. `sides` lists the paths at which the user's value is in conflict with another
+   * writer's. If the user has changed one of those, the write saves only that change, as an edit of the user's own
+   * version, so that the conflict stays open. The other changes then follow in later writes.
    * @throws ValidationError if the schema rejects the value.
    */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
@@ -318,8 +319,8 @@ export class EditorBases<T> {
         bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
       }
     }
-    // If the bucket has the option `initial`, a new document is written as an update of the value that this option
-    // gives to missing documents. If two users create it concurrently, their values then have `initial` as their common
+    // The bucket's option `initial` is the value that a missing document starts from. With that option, a new document
+    // is written as an update of that value. If two users create it concurrently, their values then have a common
     // ancestor, and can be merged.
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
@@ -343,9 +344,9 @@ export class EditorBases<T> {
 }
 
 /**
- * Returns the state that the user's further changes start from after the given save. `base` is that state before the
- * save. `context` and `read` are the causal context and the key's state from the save's response. If the next save is
- * sent before that response, because the page is about to unload, they are those that the given save was based on.
+ * Returns the stored state that the user's further changes start from once the given save is stored. `base` is that
+ * state before the save. `context` and `read` are the causal context and the key's state from the save's response. A
+ * page that is about to unload cannot wait for that response, and passes the context and state that the save edits.
  */
 export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
   const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));
@@ -357,19 +358,20 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
 
 /**
  * The stored value (with its causal context) that a save must edit to write the user's value at `path` without
- * resolving a conflict there. If the user already has a conflicting value at this path, that is the one noted in
- * `sides`. Otherwise it is the one that the user's changes start from (`branch`), or its predecessor `earlier`, which
- * is set if the versions of `branch` are no longer known.
+ * resolving a conflict there. If the user already has a conflicting value at this path, `sides` has the answer.
+ * Otherwise it is `branch`, which the user's changes start from. If the version of `branch` is no longer known, the
+ * cluster could not tell what an edit of it changes, so its predecessor `earlier` is used.
  */
 function branchAt({ sides, branch }: Base, path: string): Branch {
   return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
 }
 
 /**
- * The conflicts of a stored state in which the editor may have to keep the user's own value apart (as a {@link Side}),
- * so that the next save does not resolve them by accident. Two kinds are left out, because an ordinary write does not
- * resolve them anyway: a conflict with a delete of the whole document, and one about the order of a list. If the schema
- * rejects the merged value (`view.only`), the whole document counts as one conflict.
+ * The conflicts of a stored state that an editor's next save could resolve by accident, by overwriting the other
+ * writer's value. If one of the values is the user's own, the editor saves changes at that path separately (see
+ * {@link Side}). Two kinds are left out, because an ordinary write does not resolve them anyway: a conflict with a
+ * delete of the whole document, and one about the order of a list. If the schema rejects the merged value, so that only
+ * one sibling is shown (`view.only`), the whole document counts as one conflict.
  */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
   if (view.only !== undefined)

@@ -1,6 +1,6 @@
 /**
- * What an editor needs of the offline store, the local storage in which its unsaved changes survive a reload.
- * offline/on-device.ts implements it.
+ * What an editor needs of the offline store, the storage on the user's device (such as IndexedDB) in which its unsaved
+ * changes survive a reload. offline/on-device.ts implements it.
  */
 import type { ReadResult } from "../base/results/read-result.js";
 
@@ -16,14 +16,16 @@ export interface EditorDevice {
    */
   readonly isActive: boolean;
   /**
-   * Whether the offline store has an outdated version of the editor's unsent changes, and could not mark it as
-   * outdated. If the editor saved its changes to the cluster now, the next editor would send them again after a reload.
+   * Whether the last write of the editor's unsent changes to the offline store has failed, and the older entry there
+   * could not be marked as outdated either. If the editor saved its changes to the cluster now, that entry would not
+   * say so, and the next editor would send them again after a reload.
    */
   readonly isBehind: boolean;
   readonly error: Error | undefined;
   /**
-   * Loads the cached copy of the document, and the newest entry of unsent changes to it, from the offline store. An
-   * editor that has an `Attachment`, such as that of a list's item, only restores the entry that it was given.
+   * Loads the cached copy of the document from the offline store, and continues from an entry of unsent changes to it,
+   * if there is one. The editor of a list's item, and one that only sends changes in the background, load nothing: they
+   * continue from the entry that their creator has given them, if any.
    */
   open(): Promise<void>;
   /**
@@ -33,7 +35,8 @@ export interface EditorDevice {
   keep(): Promise<void>;
   /**
    * Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. It
-   * does nothing in an editor that has an `Attachment`, such as that of a list's item, whose creator caches the state.
+   * does nothing for the editor of a list's item, or one that only sends changes in the background, because the code
+   * that has created such an editor caches the state.
    */
   keepCopy(read: ReadResult): void;
   /**
@@ -52,8 +55,8 @@ export interface EditorDevice {
    */
   discardUnreadable(): void;
   /**
-   * Emits a warning that this editor, which is closed, cannot send its changes because of `error`. It needs a warning
-   * because the program no longer reads the `error` property of a closed editor.
+   * Emits a warning that this editor, which is closed, cannot send its changes because of `error`. The error would
+   * otherwise go unnoticed, because a program does not read a closed editor's `error` property.
    */
   warn(error: Error): void;
   /**

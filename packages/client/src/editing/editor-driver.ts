@@ -35,8 +35,8 @@ export interface Attachment<T> {
   readonly following: Following;
   readonly copies?: Copies | undefined;
   /**
-   * What the editor starts from: either an entry of unsent changes from the offline store, or the stored state and the
-   * value that the editor of the whole collection has shown for this document.
+   * What the editor starts from: either an entry of unsent changes from the offline store, or the item's stored state
+   * (`read`) and the `value` that the list editor has already decoded from it and shown to the user.
    */
   readonly from: Owned | { readonly read: ReadResult; readonly value: T | undefined };
 }
@@ -56,10 +56,10 @@ export class EditorDriver<T> {
   /** Aborted by `close`, to end the editor's watch of its document. */
   readonly #closing = new AbortController();
   /**
-   * With the option `offline`, these functions resolve the waiting calls of `close` early. They are called when the
-   * cluster cannot be reached and the offline store has all changes, so that `close` need not wait for the outage to
-   * end. They are also called when a new editor takes over changes that the offline store has, or after that store was
-   * erased.
+   * With the option `offline`, these functions resolve the waiting calls of `close` before the changes are saved. They
+   * are called during an outage once the offline store has all changes, so that `close` need not wait for its end. They
+   * are also called when this editor is stopped (`#stop`), unless the offline store is still in use and lacks some of
+   * its changes.
    */
   readonly #leaving: (() => void)[] = [];
   #saveError: Error | undefined;
@@ -142,7 +142,7 @@ export class EditorDriver<T> {
     draft.device?.discardUnreadable();
     if (!draft.isUnsaved) return;
     this.#saveError = undefined;
-    // The newest stored state may be unreadable, so continue from the last state that could be read.
+    // Continue from `latest`, the newest stored state that could be decoded. A still newer one may be unreadable.
     if (latest !== undefined) draft.bases.moved(draft.base, latest.base);
     draft.apply({ kind: "discarded", base: latest?.base, value: copyWithOrigins(latest?.value) });
     this.#noteSaved();
@@ -252,8 +252,9 @@ export class EditorDriver<T> {
 
   /**
    * Reports the error of an attempt to save, and schedules the next attempt if there is to be one. `changes` is how
-   * many changes the user had made when the attempt began. `wasLastTry` says that the client was already closing then,
-   * so that even a temporary error rejects the waiting calls.
+   * many changes the user had made when the attempt began. A temporary error normally lets the calls of `flush` and
+   * `close` keep waiting. It rejects them if `wasLastTry`, which says that the client was closing when the attempt
+   * began.
    */
   #failed(error: unknown, changes: number, wasLastTry: boolean): void {
     const { state } = this.draft;
@@ -270,9 +271,9 @@ export class EditorDriver<T> {
   }
 
   /**
-   * Reports the error of a save, and rejects the calls of `flush` and `close` that wait only for the user's first
-   * `changes` changes, or for fewer. By default it rejects them all. A limit is given for an invalid value, because a
-   * value that the user has set since may still be saved.
+   * Reports the error of a save, and rejects the waiting calls of `flush` and `close`. With `changes`, it rejects only
+   * those that wait for no more than the user's first `changes` changes. That is used if a value is invalid, because a
+   * newer value, which the other calls wait for, may still be saved.
    */
   #fail(error: unknown, changes = Infinity): void {
     const { state, device } = this.draft;
@@ -301,8 +302,9 @@ export class EditorDriver<T> {
   /**
    * Pauses saving because the same client is about to delete the document. A save that came after the delete would
    * bring the document back (I1492). The result's `stored` resolves when the saves in flight have ended, with the one
-   * that was stored meanwhile, if any. Saving resumes when the delete calls `release`. If the document is then gone,
-   * and the user has made no change since the pause began, the unsaved changes are discarded.
+   * that was stored meanwhile, if any, so that the delete can remove its version too. The delete then calls `release`,
+   * which resumes saving. If the document is gone by then, and the user has made no change since the pause began, the
+   * unsaved changes are discarded.
    */
   #hold(): HeldSaves {
     const { draft } = this;
@@ -353,16 +355,16 @@ export class EditorDriver<T> {
   }
 
   /**
-   * Ends this editor, so that a new one can take over its unsaved changes, as after a reload of the page. The returned
-   * function takes the promise of the new editor's `flush`, and settles this editor's waiting calls of `flush` and
-   * `close` with its result.
+   * Ends this closed editor while it may still be saving, for example because the program has opened the document
+   * again, and the new editor takes over the unsaved changes. The returned function takes the promise of the new
+   * editor's `flush`, and settles this editor's waiting calls of `flush` and `close` with its result.
    */
   #stop(): Adopted["onFlush"] {
     const { draft } = this;
     draft.apply({ kind: "ended" });
     this.#wake?.();
-    // If the changes could not be written to the offline store, `close` keeps waiting until the new editor has saved
-    // them.
+    // Let a waiting `close` resolve now if the offline store has the changes, or has been erased. Otherwise it keeps
+    // waiting until the new editor has saved them.
     void draft.device?.keep().then(() => (draft.isKept || !draft.device?.isActive) && this.#leave());
     return this.#waiters.handOver();
   }

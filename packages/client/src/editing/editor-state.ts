@@ -112,10 +112,9 @@ export interface EditorState<T> {
    */
   readonly holds: number;
   /**
-   * Counts how often the editor has stopped waiting for the outcome of a write other than by learning that it is
-   * stored, for example because the save was dropped or the user has discarded it. Newer stored states are not merged
-   * into the user's value during such a wait, so a change of this number tells the code that merges them (`Rebaser`) to
-   * try again.
+   * Counts how often the editor has given up waiting for the outcome of a write, for example because the save was
+   * dropped or the user has discarded it. Newer stored states are not merged into the user's value during such a wait,
+   * so a change of this number tells the code that merges them (`Rebaser`) to try again.
    */
   readonly releases: number;
 }
@@ -154,9 +153,10 @@ export type EditorEvent<T> =
   | { readonly kind: "closed" | "client-closing" | "ended" };
 
 /**
- * Values for an editor's count of changes after it has restored unsent changes from the offline store. The store does
- * not say how many calls of `set` those were, so the editor counts two: change 1 (`sent`) is whatever may have been
- * sent already, and change 2 (`all`) is all the rest.
+ * The change numbers that an editor gives to unsent changes which it restores from the offline store. An editor tracks
+ * what is saved by counting its calls of `set` and `remove`, but the store does not keep that count. So the restored
+ * changes count as two: number 1 (`sent`) is a write that may have been sent already, and number 2 (`all`) is the rest.
+ * Once `all` changes are saved, nothing restored is left to save.
  */
 export const RESTORED = { sent: 1, all: 2 };
 
@@ -199,9 +199,8 @@ export function questionOf({ write }: State): KvorumError | undefined {
 }
 
 /**
- * The state of the editor's write. While the editor waits for `saveAgain` or `discard` (the state `asking`), this
- * returns the state that the write had before, because a write that may have been sent can still take effect during
- * that wait.
+ * Returns which write the editor may have sent without getting a response. While the editor waits for `saveAgain` or
+ * `discard` (the state `asking`), that is the write from before the wait, because it can still take effect.
  */
 export function unasked({ write }: State): Sent | InDoubt {
   return write.name === "asking" ? write.interrupted : write;

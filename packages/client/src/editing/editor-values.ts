@@ -1,4 +1,7 @@
-/** Converts between an editor's values and their stored form, which differ if the documents have a schema. */
+/**
+ * Converts between the values that an editor shows and the JSON that is stored. With a schema, the two can differ by
+ * migrations, defaults and normalized input.
+ */
 import { ALL_BELOW } from "../values/codecs/edits/defaults.js";
 import { withInput } from "../values/codecs/edits/input.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
@@ -8,15 +11,15 @@ import { schemaOf } from "../values/codecs/merge-aids.js";
 import { readWith } from "../values/codecs/rounded.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
 
-/** The read or write that a stored value comes from. Only its causal context is needed here. */
+/** The origin of a stored value: the causal context of the read or write that returned it, which the codec is given. */
 interface Branch {
   readonly context: string;
 }
 
 /**
- * When an edited value is encoded, the schema's defaults are stored only at the paths that `Source.pointers` returns,
- * normally those of merge rules and indexes. This function returns every path, so that all defaults are filled in, and
- * none looks like a change when two encoded values are compared.
+ * A `pointers` function that selects every path of a value. Encoding an edited value writes the schema's defaults only
+ * at the selected paths, normally those that merge rules and indexes name. With all defaults written, none of them
+ * looks like a change when two encoded values are compared.
  */
 const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
@@ -51,8 +54,9 @@ export class EditorValues<T> {
   }
 
   /**
-   * Returns what the codec needs to encode a later value as an edit of the stored value `bytes`: those bytes and, with
-   * a schema, the value that the program was shown for them.
+   * Returns what the codec needs to encode a later value as an edit of the stored value `bytes`. With a schema, that
+   * includes the decoded value that the program was shown, so that the codec can tell the user's changes from the
+   * schema's defaults.
    */
   async sourceOf(bytes: Uint8Array, branch: Branch): Promise<Source> {
     return schemaOf(this.steps.codec) === undefined ? { bytes } : { bytes, value: await this.decoded(bytes, branch) };
@@ -70,9 +74,9 @@ export class EditorValues<T> {
   }
 
   /**
-   * Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. `pointers`
-   * returns the paths at which the schema's defaults are written into the result, even if the user has not changed
-   * them.
+   * Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. A schema's
+   * defaults that the user has not changed are normally left out of the result. They are written at the paths that the
+   * function `pointers` returns.
    */
   async edited(
     bytes: Uint8Array | undefined,
@@ -89,9 +93,9 @@ export class EditorValues<T> {
   }
 
   /**
-   * Returns a copy of the stored value `latest` that keeps the user's `input` wherever the schema has only normalized
-   * it, for example by trimming a text, so that a save does not alter what the user is typing. `saved` is what was
-   * stored for that input.
+   * Returns a copy of the stored value `latest`, but with the user's own `input` wherever the two differ only because
+   * the schema has normalized that input, for example by trimming a text. So a save does not alter what the user is
+   * typing. `saved` is the input in its normalized, stored form, which shows where that has happened.
    */
   async withInput(
     input: T | undefined,

@@ -119,7 +119,8 @@ export class Editor<T> {
   }
 
   /**
-   * @internal Deletes the versions of the document that the user has seen. A concurrent change by someone else stays.
+   * @internal Deletes the document in the background, as `set` saves a value. Only the versions that the user has seen
+   * are deleted, so a concurrent change by someone else stays. A list editor calls it to delete an item.
    */
   remove(): void {
     this.#driver.change(undefined, true);

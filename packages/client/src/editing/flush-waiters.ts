@@ -26,16 +26,16 @@ export class FlushWaiters {
   }
 
   /**
-   * Call it when the editor's first `changes` changes are saved or dropped. It resolves the calls of `flush` and
-   * `close` that wait for no later change.
+   * Call it when the editor's first `changes` changes (calls of `set` or `remove`) are saved or discarded. It resolves
+   * the calls of `flush` and `close` that wait for no later change.
    */
   resolve(changes: number): void {
     for (const { resolve } of this.#take(changes)) resolve();
   }
 
   /**
-   * Rejects the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer.
-   * Calls that wait for later changes stay, because a later value may be saved where an invalid one was rejected.
+   * Rejects the calls of `flush` and `close` that wait for no more than the editor's first `changes` changes (calls of
+   * `set` or `remove`). The others keep waiting: if one value is invalid, a later one may still be saved.
    */
   reject(changes: number, error: Error): void {
     for (const { reject } of this.#take(changes)) reject(error);

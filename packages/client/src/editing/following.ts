@@ -15,10 +15,13 @@ export class Following {
   newest: ReadResult | undefined;
   /**
    * Whether `newest`, the newest known state of the document, has come from the cluster, and not from the offline
-   * store. Until it has, the editor reads the document before it saves.
+   * store. Until it has, the editor reads the document before it saves, because it may have been deleted.
    */
   isConfirmed = false;
-  /** Whether the cluster may have a newer state that the watch will not report, so that the document must be read. */
+  /**
+   * Whether the document must be read, because the watch alone cannot tell its newest state. That is so at the start,
+   * after the watch has missed changes, and after a response that may be out of date.
+   */
   isStale = true;
   /** Called when `newest` or `error` may have changed. */
   changed: () => void = () => {};
@@ -102,8 +105,8 @@ export class Following {
   }
 
   /**
-   * Takes a state from the offline store as the newest known state of the document (`newest`). It is ignored if a state
-   * from the cluster is already known, or another one with writes that `read` lacks.
+   * Takes `read`, a state from the offline store, as the newest known state of the document (`newest`). It is ignored
+   * if a state from the cluster is already known, or if `newest` has writes that `read` lacks.
    */
   restore(read: ReadResult): void {
     if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
@@ -112,12 +115,12 @@ export class Following {
   }
 
   /**
-   * Takes a state from the cluster as `newest`, unless it is older. The responses of the watch, of reads and of saves
-   * can arrive in any order, so vector clocks decide:
+   * Takes a state from the cluster as the newest known state of the document (`newest`), unless it is older. The
+   * responses of the watch, of reads and of saves can arrive in any order, so vector clocks decide:
    * - A state that is already known, or older than the known one, is ignored.
-   * - A state that is concurrent with the known one, or empty, is ambiguous. Either its replica is behind, or the key
-   *   was deleted and garbage collected, and perhaps created again. It is taken only if `isLatest`, which says that it
-   *   was requested after the known state had arrived. Otherwise the document must be read again.
+   * - A state that is concurrent with the known one, or has an empty clock, is ambiguous. Either its replica is behind,
+   *   or the key was deleted and garbage collected, and perhaps created again. It is taken only if `isLatest`: it is
+   *   the response to a save, or was requested after the known state had arrived. Otherwise `isStale` asks for a read.
    * - A state from the offline store is replaced by any state from the cluster, even an older one, because the cluster
    *   may have been restored from a backup since.
    */
@@ -128,7 +131,8 @@ export class Following {
     if (known !== undefined && wasConfirmed) {
       const isLater = read.vector.dominates(known.vector);
       const isEarlier = known.vector.dominates(read.vector);
-      // Equal clocks mean the same state, unless a version has expired, which removes it without a write.
+      // Equal clocks mean the same state, unless `read` has fewer siblings: a version's time to live can end, which
+      // removes it without changing the clock.
       if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
       if (!isLater && isEarlier && !read.vector.isEmpty) return;
       if (!isLater && !isLatest) return void (this.isStale = true);

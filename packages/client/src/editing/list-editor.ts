@@ -47,7 +47,7 @@ export class ListEditor<T> {
   #items: readonly ListItem<T>[] | undefined;
   #lastItems: readonly ListItem<T>[] = [];
   #isLoaded = false;
-  /** Whether the cluster may have items that the watch will not report, so that the whole collection must be read. */
+  /** Whether the whole collection must be read, as at the start, or after the watch has missed changes. */
   #isStale = true;
   #tooLarge: Error | undefined;
   #isTelling = false;
@@ -113,8 +113,8 @@ export class ListEditor<T> {
 
   /**
    * Creates or replaces the item with the sort key `sort` at once, and saves it after collecting changes for the time
-   * in the option `delay`. An item that the list does not show counts as new, and not as an edit of a value that the
-   * cluster may have for it.
+   * in the option `delay`. An item that the list does not show is saved as a new document. If the cluster does have a
+   * value for it, the two count as concurrent writes.
    * @throws ValidationError if `sort` is invalid, if `value` is undefined, if the editor is closed or would exceed its
    * limit on the collection's size, or if the stored item cannot be read.
    */
@@ -239,9 +239,9 @@ export class ListEditor<T> {
     for (const { sort = "", read } of changes) this.#offer(sort, read, false);
     if (this.#isStale) await this.#readAll();
     else if (changes.length > 0) this.#checkSize([...this.#rows.values()].map(({ following }) => following.newest));
-    // Read the items whose state is uncertain, one by one. The watch may have reported an item from a replica that is
-    // behind. And an item with changes on this device that the range query did not return may be deleted, or not saved
-    // yet.
+    // Read each item whose state is still uncertain (`isStale`). That is so if the state that has arrived for it may
+    // come from a replica that is behind. It is also so if the range query did not return an item that the user has
+    // edited, which may mean either that it was deleted or that it is not saved yet.
     const unclear = [...this.#rows.values()].filter(({ following }) => following.isStale && !signal.aborted);
     await Promise.all(unclear.map(({ following }) => following.read({ signal })));
   }
@@ -312,8 +312,8 @@ export class ListEditor<T> {
   }
 
   /**
-   * Calls `onChange`. For a change by the user (`isOwn`) it does so at once. Otherwise it waits for a microtask, so
-   * that changes of many rows cause one call.
+   * Drops the cached `items`, and calls the program's `onChange` unless the editor is closed. For a change by the user
+   * (`isOwn`) it does so at once. Otherwise it waits for a microtask, so that changes of many rows cause one call.
    */
   #changed(isOwn = false): void {
     this.#items = undefined;

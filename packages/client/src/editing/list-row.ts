@@ -41,7 +41,10 @@ export interface RowContext<T> {
   readonly missing: () => ReadResult;
 }
 
-/** A state of an item's key, with its decoded value or the error of decoding it. */
+/**
+ * A stored state of one item (`read`), with its decoded value or the error of decoding it. A row keeps this to show the
+ * item until it has an editor.
+ */
 interface Decoded<T> {
   readonly read: ReadResult;
   readonly stored?: Document<T> | undefined;
@@ -76,14 +79,14 @@ export class Row<T> {
 
   /**
    * The item as the list shows it. Undefined if the document is missing, or if no value of it could be decoded. Also
-   * undefined if the user has deleted it, unless that delete was rejected.
+   * undefined if the user has deleted it, unless that delete is stuck on an error that waiting will not fix.
    */
   get item(): ListItem<T> | undefined {
     const { editor, error, sort } = this;
     const stored = editor?.stored ?? this.#decoded?.stored;
     const status = editor?.status === "unsaved" ? "unsaved" : "saved";
-    // If the delete of an item is rejected, the item is shown again, so that the user sees the error and can discard
-    // the delete.
+    // If the delete of an item fails with an error that waiting will not fix, the item is shown again, so that the user
+    // sees the error and can discard the delete.
     const isRefused =
       status === "unsaved" && error !== undefined && !(error instanceof ClosedError) && !isOutlasted(error, true);
     const value = editor?.isMissing ? (isRefused ? stored?.value : undefined) : (editor ?? this.#decoded)?.value;
@@ -95,7 +98,7 @@ export class Row<T> {
 
   /**
    * Returns the row's editor. If it has none, it creates one that starts from the value which the list shows.
-   * @throws the error of an item that cannot be read.
+   * @throws the error of decoding the item's stored value, if that has failed and the row has no editor yet.
    */
   edit(): Editor<T> {
     const { error, read = this.list.missing(), stored } = this.#decoded ?? {};

@@ -9,8 +9,9 @@ import { unasked } from "./editor-state.js";
 type Moved<T> = Omit<Latest<T>, "stored">;
 
 /**
- * The inputs of one run of `Rebaser.look`, which merges the newest stored state (`read`) into the editor's value. It
- * needs to run again only if one of them has changed.
+ * The inputs of the last run of `Rebaser.look`, which merges the newest stored state (`read`) into the editor's value.
+ * They are remembered so that it runs again only if one has changed. `base` is the stored state that the user's changes
+ * start from. `changes` counts those changes, and `releases` the writes that the editor has stopped waiting for.
  */
 interface Looked {
   readonly read: ReadResult;
@@ -30,9 +31,10 @@ export class Rebaser<T> {
 
   /**
    * Whether {@link look}, which merges the newest stored state into the editor's value, should run again. That is so if
-   * a newer stored state has arrived, if the state that the user's changes start from (the base) has changed, or if the
-   * editor has stopped waiting for a write. It is also so if the user has changed the value while the base is older
-   * than the newest state, because the changes may merge now.
+   * a newer stored state has arrived, or if the state that the user's changes start from (the base) has changed. It is
+   * so if the editor has given up waiting for a write's outcome (`releases`), because nothing is merged during that
+   * wait. And it is so if an earlier merge has failed to move the base and the user has changed the value since,
+   * because the new value may merge.
    */
   get hasNews(): boolean {
     const { following, latest, base, state } = this.draft;
@@ -73,7 +75,8 @@ export class Rebaser<T> {
 
   /**
    * Whether the stored state that the user's changes start from was read from another cluster than the one that the
-   * client has now reached. The cluster that it has reached knows none of that state's versions.
+   * client has now reached, as a cached state may be. This cluster knows none of that state's versions, so the changes
+   * are not saved until the program calls `saveAgain`.
    */
   isForeign({ branch }: Base): boolean {
     const { following, device, steps } = this.draft;
@@ -82,10 +85,10 @@ export class Rebaser<T> {
   }
 
   /**
-   * Merges the user's unsaved changes into the given stored state, and returns the editor's new starting point (`base`)
-   * and value. Undefined if the changes cannot be merged, and must keep their old starting point. Saving them from
-   * there then creates the conflict in the cluster, or reports the invalid value. Changes that were made for another
-   * cluster are moved only after the program has chosen to save them anyway (`mayRevive`).
+   * Merges the user's unsaved changes into the given stored state. It returns the merged value, and the stored state
+   * that the changes start from afterwards (`base`). Undefined if they cannot be merged. They are then saved as an edit
+   * of their old base, and the cluster records any conflict. Changes that were made for another cluster, or to a
+   * document that has been deleted since, are merged only after the program has called `saveAgain` (`mayRevive`).
    */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Moved<T> | undefined> {
     const { base, bases, state, isUnsaved } = this.draft;
@@ -99,9 +102,10 @@ export class Rebaser<T> {
     if (next.branch.bytes === undefined)
       return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     if (isSame(base, next)) return own;
-    // Do not try to merge in two cases. If the user has created the document in a bucket without the option `initial`,
-    // there is no common ancestor. And if restored changes were made with another schema (`hidden`), the editor's value
-    // does not contain them, so a merge of that value would leave them out.
+    // Do not try to merge in two cases. If the user has created the document, and the bucket gives missing documents no
+    // starting value (the option `initial`), there is no common ancestor. And changes that were restored from the
+    // offline store may include some that the current schema drops (`hidden`), which a merge of `state.value` would
+    // lose.
     if (base.shown === undefined || bases.hidden !== undefined) return undefined;
     return bases.merged(base, state.value as T, next).catch(() => undefined);
   }

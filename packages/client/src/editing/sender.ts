@@ -18,9 +18,9 @@ import { missingState } from "./following.js";
 import type { Rebaser } from "./rebaser.js";
 
 /**
- * If neither a read nor the watch has shown for this many milliseconds that the editor knows the document's newest
- * state, a save reads the document first. The document may have been deleted meanwhile, and its tombstone garbage
- * collected, so that the save would silently bring it back.
+ * If the editor's last successful read or watch request began more than this many milliseconds ago, it reads the
+ * document before it saves. The document may have been deleted meanwhile, and its tombstone garbage collected, so that
+ * the save would silently bring it back.
  */
 const SILENCE_MAX_MS = 60_000;
 
@@ -60,10 +60,10 @@ export class Sender<T> {
   }
 
   /**
-   * Takes the next step toward saving the user's changes: if an earlier write may have been sent and has had no
-   * response, it decides whether that can safely be sent again. Otherwise it sends a new save or delete. `hasFailed`
-   * says that the previous call of this method has thrown. With the option `offline`, a read then first checks that the
-   * cluster is reachable.
+   * Takes the next step toward saving the user's changes. If an earlier write may have been sent and has had no
+   * response, it sends that again, provided that this is safe. Otherwise it sends a new save or delete. `hasFailed`
+   * says that the previous attempt has failed, in which case an editor with the option `offline` first checks by a read
+   * that the cluster is reachable.
    */
   async step(hasFailed: boolean): Promise<void> {
     const { draft } = this;
@@ -134,8 +134,9 @@ export class Sender<T> {
 
   /**
    * Notes the pending save in the offline store before it is sent. Otherwise, after a reload, the next editor would
-   * take its changes for unsent ones, and apply them again. If that write fails, and the store's older entry cannot be
-   * marked as outdated either, this cancels the save and throws, unless applying the save twice is harmless.
+   * take its changes for unsent ones, and apply them again. If that write fails, the store's older entry of these
+   * changes is marked as outdated instead, which warns the next editor. If that fails too, this cancels the save and
+   * throws, unless applying the save twice is harmless (`isHarmlessTwice`).
    */
   async #announce(device: EditorDevice, isHarmlessTwice: boolean): Promise<void> {
     await (isHarmlessTwice ? unlessPageEnds(() => device.keep()) : device.keep());
@@ -145,8 +146,9 @@ export class Sender<T> {
   }
 
   /**
-   * Sends the user's delete, which can be repeated safely and so needs no idempotency key. Once it may have been sent,
-   * it must complete before any later change creates the document again.
+   * Sends the user's delete. It removes only the versions that its causal context covers, so repeating it is harmless,
+   * and it needs no idempotency key. Once it may have been sent, it is retried even if the user has set a new value
+   * since. That value is saved afterwards, as a new document.
    */
   async #sendRemoval(): Promise<void> {
     const { draft } = this;
@@ -184,8 +186,9 @@ export class Sender<T> {
 
   /**
    * Sends the user's latest changes while the previous save is still waiting for its response, because the page may
-   * unload before that arrives. The new save names the previous one, and the owner applies it as an edit of that save's
-   * value (I1491). Nothing is sent early in some cases, such as a delete, or a change at a path that is in conflict.
+   * unload before that arrives. The new save carries the previous one's idempotency key (`follows`), so that the node
+   * can apply it as an edit of that save's value (I1491). Nothing is sent early in some cases, such as a delete, or a
+   * change at a path that is in conflict.
    */
   async #sendAhead(): Promise<void> {
     const { draft } = this;
@@ -287,7 +290,10 @@ export class Sender<T> {
     return this.draft.steps.save(this.draft.key, edit, { from, idempotencyKey, follows }, isRecent);
   }
 
-  /** Whether the save is still wanted. The user may discard it, and the editor may end, during any wait. */
+  /**
+   * Whether the given save is still the one that the editor is working on. Check it after each `await`, because the
+   * user may have discarded the changes meanwhile, or the editor may have ended.
+   */
   #isOpen({ save }: Pending): boolean {
     return pendingOf(this.draft.state)?.save === save && !this.draft.hasEnded;
   }

@@ -15,7 +15,7 @@ import type { DocumentSteps } from "../kinds/documents/steps.js";
 export class Watching {
   /**
    * The error that keeps the watch from delivering changes. A first failure is retried without setting it, unless the
-   * client is closed. It is undefined again once a request has succeeded.
+   * client is closed. It is cleared when the watch works again, or by the editor after a successful read or save.
    */
   error: Error | undefined;
   /**
@@ -26,7 +26,7 @@ export class Watching {
   /** Whether the watch's last request has succeeded, so that the cluster is probably reachable. */
   isLive = false;
 
-  /** `changed` is called when `error` has changed. */
+  /** `changed` is called each time the watch sets or clears `error`. */
   constructor(
     readonly steps: DocumentSteps<unknown>,
     readonly key: Key,

@@ -178,12 +178,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Writes many keys. The result has one outcome for each entry, in the order of `entries`. An entry that fails does
-   * not reject the whole call.
+   * not reject the whole call. If you repeat the call with the same `idempotencyKey`, each entry takes effect once.
    *
-   * Like {@link getMany}, it limits how much is in flight at once. If the list is long and repeats no key, small values
-   * of new keys are sent and written to disk in batches. The later entries of a long list start only when there is
-   * room, so await the result before you write their keys again. If you repeat the call with the same `idempotencyKey`,
-   * each entry takes effect once.
+   * If the list is long and repeats no key, small values of keys that do not exist yet are sent and written to disk in
+   * batches. The bytes in flight are limited, so later entries may be sent only when earlier ones have finished. Await
+   * the result before you write one of the keys again, or that write may overtake its entry.
    */
   async putMany(
     entries: Iterable<Entry<T | In> | (Entry<T | In> & ItemKey)>,
@@ -227,10 +226,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     try {
       if (options !== NO_OPTIONS) options = withPlainContext(taken("delete", options, key));
       if (options.context === null) {
-        // A `context` of null says that the caller has seen no version, so no value may be deleted. The cluster would
-        // take an empty context for a missing one, and delete every version. So read the key instead. Send the delete
-        // only if the key has no value and the option `purge` is set, which erases the history of the key's earlier
-        // values.
+        // A `context` of null says that the caller has seen no version, so no value may be deleted. But the cluster
+        // treats an empty context as none, and would delete every version. So the key is only read, to report its
+        // number of siblings. A delete is sent only if the key has no value and the option `purge` asks to erase its
+        // history.
         const { signal, timeout, sloppy } = options;
         const { siblings } = await this.#versions.read(key, { signal, timeout, sloppy });
         if (siblings.length > 0 || !("purge" in options && options.purge))
@@ -292,8 +291,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Sets the key's time to live, in seconds from now (0: it never expires), without changing its value. Siblings are
-   * merged as by `update`. A concurrent delete wins over a touch. Returns undefined if the key has no value.
+   * Sets the key's time to live, counted from now, without changing its value. `ttl` is a number of seconds (0: it
+   * never expires), or a text such as `"1h"`. Siblings are merged as by `update`. A concurrent delete wins over a
+   * touch. Returns undefined if the key has no value.
    */
   async touch(
     key: Key,
@@ -339,8 +339,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Yields the changes of a key, a prefix or the whole bucket, until you leave the loop or `signal` aborts
    * (docs/guide/watch.md). The watch starts when the loop does, and resumes by itself after any outage. It rejects for
-   * permanent errors, such as a revoked token or a closed client, and at its start if its user stays at a node's limit
-   * of watches for a few seconds.
+   * permanent errors, such as a revoked token or a closed client. A new watch also rejects if the token's user already
+   * has as many watches as the node allows, and none of them ends within a few seconds.
    */
   watch(options: WatchOptions & { readonly resolve: Resolver<T> }): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent<Found>, void>;
@@ -416,7 +416,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
    */
   collection(key: string): Collection<T, Found, In> {
     const range = (options: RangeOptions<T> = {}): Listing<unknown> => listing(this.#range(key, options));
-    // The cast adds the overload of `range` whose result type changes if the options contain a resolver.
+    // `Collection.range` has two overloads, whose result types depend on whether the options contain a resolver. One
+    // function implements both, so it needs a cast.
     return collectionOf<Collection<T, Found, In>>(this, key, {
       range: range as Collection<T, Found>["range"],
       count: async (options = {}) => {

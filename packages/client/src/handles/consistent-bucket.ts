@@ -229,8 +229,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Sets the key's time to live, in seconds from now (0: it never expires). The value stays the same, but gets a new
-   * version. Returns undefined if the key has no value.
+   * Sets the key's time to live, counted from now. `ttl` is a number of seconds (0: it never expires), or a text such
+   * as `"1h"`. The value stays the same, but gets a new version. Returns undefined if the key has no value.
    */
   touch(
     key: Key,
@@ -380,9 +380,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /**
    * @internal Tells a live query, which repeats a read after each change, where to watch for changes: in this bucket,
-   * or only among the items under `key`. The query calls `prepare` to make the bucket strongly consistent at the
-   * client's first use of it. With a `key`, that also makes the bucket ordered, because only an ordered bucket has
-   * several items under one key.
+   * or only among the items under `key`. Before it watches, the query calls the result's `prepare`, which creates the
+   * bucket as a strongly consistent one if this is the client's first use of it. With a `key`, it also makes the bucket
+   * ordered, because only an ordered bucket has several items under one key.
    */
   liveScope(key?: string, options?: LiveOptions): LiveScope {
     const isOfItems = key !== undefined;
@@ -402,9 +402,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   #createToWatch({ signal, key, prefix, cursor }: WatchOptions, isOfItems: boolean): Promise<void> {
     const { registers } = this;
     const isOrdered = isOfItems || registers.options.ordered === true || Boolean(key && prefix);
-    // A new watch with both `key` and `prefix` filters by sort key, and members reject that unless the bucket is
-    // ordered. Such a watch therefore creates the bucket again even if it was deleted. Other watches leave a deleted
-    // bucket as it is.
+    // A watch with both `key` and `prefix` filters by sort key, which members accept only in an ordered bucket. A
+    // bucket that was deleted is no longer ordered, so such a watch creates it again, unless it resumes from a
+    // `cursor`. Other watches create the bucket only at the client's first use of it, so that they do not undo a
+    // delete.
     const check = key && prefix && !cursor ? "confirm" : "confirmUnlessDeleted";
     return registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
   }
@@ -426,9 +427,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
         typeof first === "string"
           ? this.#count(first, scope.key, options)
           : this.#count(undefined, scope.key, first ?? {}),
-      // These three methods replace the generic ones that `collectionOf` provides. A strongly consistent bucket is
-      // created at its first use, which may be one of these calls. The call must then create the bucket as an ordered
-      // one, because only those have collections.
+      // `collectionOf` would provide these three methods too, but they must know that they are called on a collection.
+      // The client's first call on a strongly consistent bucket creates that bucket, and a call on a collection must
+      // create it as an ordered one, because only those have collections.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
       subscribe: (name, handler, options) => this.#subscribe(name, handler, { ...options, ...scope }, true),
       live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),

@@ -8,7 +8,7 @@ import type { Device } from "./device.js";
 import { keyOf, UnreadableRecord, type Copy } from "./records.js";
 
 export class Copies {
-  /** The error of the last read or write of these copies in the offline store, if that has failed. */
+  /** Set if loading or writing the cached documents in the offline store has failed, or a copy could not be decoded. */
   error: Error | undefined;
   readonly #generation: number;
   /**
@@ -17,16 +17,17 @@ export class Copies {
    */
   readonly #due = new Map<string, ReadResult | undefined>();
   /**
-   * All copies that the offline store should have, by sort key, so that they can be written again if the store is
-   * cleared.
+   * The cached documents that this object has loaded or was given, by sort key. They are kept in memory so that they
+   * can be written again if the browser clears the offline store.
    */
   readonly #all = new Map<string, ReadResult>();
   #isComplete = false;
   readonly #stopRewriting: () => void;
   #writing: Promise<void> | undefined;
   /**
-   * The offline store's keys of the copies that cannot be decoded. A read of the whole collection overwrites those
-   * whose items still exist. `#writeMark` deletes the rest, which nothing else would replace.
+   * The offline store's keys of the cached copies that cannot be decoded. When the whole collection has been read from
+   * the cluster, the copies of existing items are overwritten. The keys that are then left here belong to items that no
+   * longer exist, and `#writeMark` deletes them.
    */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
@@ -47,8 +48,8 @@ export class Copies {
   }
 
   /**
-   * Call it when no editor shows these documents any more. Pending and later writes of their cached copies still
-   * happen. But if the browser clears the offline store, this object no longer restores the copies from memory.
+   * Call it when no editor shows the cached documents any more. Until then, this object writes its copies again
+   * whenever the browser clears the offline store, and this call ends that. All other writes of copies continue.
    */
   close(): void {
     this.#stopRewriting();

@@ -61,8 +61,9 @@ export class Device {
   #storingOwner: Promise<void> | undefined;
   #trust: Promise<string> | undefined;
   /**
-   * For each state that was loaded from the offline store, the ID of the cluster that it was originally read from. By
-   * it, an editor recognizes changes that were made for another cluster than the one that the client reaches.
+   * For each document state that has not come from this client's own requests, such as a cached one from the offline
+   * store, the ID of the cluster that it belongs to. An editor compares that ID with the cluster that the client
+   * reaches now, so that it does not silently save changes that were made for another cluster.
    */
   readonly #clusters = new WeakMap<ReadResult, string | undefined>();
   readonly #running = new Set<Promise<unknown>>();
@@ -131,9 +132,9 @@ export class Device {
   }
 
   /**
-   * Notes that the document's state `read` was loaded from the offline store, and originally came from `cluster`, which
-   * may not be the one that this client reaches. An editor does not save changes to a state of another cluster unless
-   * the program confirms that.
+   * Notes that the document's state `read` belongs to the cluster with the ID `cluster`, and returns it. Call it for a
+   * state that has not come from this client's own requests, such as a cached one. If the client now reaches another
+   * cluster, an editor saves changes to that state only after the program has called `saveAgain`.
    */
   restored(read: ReadResult, cluster: string | undefined): ReadResult {
     this.#clusters.set(read, cluster);
@@ -141,9 +142,9 @@ export class Device {
   }
 
   /**
-   * The ID of the cluster that the document's state `read` came from, by which an editor recognizes changes that were
-   * made for another cluster. Undefined for a document that the user created offline, before any client of this offline
-   * store had reached a cluster.
+   * The ID of the cluster that the document's state `read` came from. An editor compares it with the cluster that the
+   * client reaches now, to recognize changes that were made for another one. Undefined if it is unknown, as for a
+   * document that the user created before any client of this offline store had reached a cluster.
    */
   clusterOf(read: ReadResult): string | undefined {
     return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;
@@ -218,16 +219,18 @@ export class Device {
     this.#trust = undefined;
   }
 
-  /** Registers a function to call later, after a call on the offline store has failed. {@link retry} calls it. */
+  /**
+   * Registers a function that repeats a failed call on the offline store. {@link retry} runs it once, after a pause.
+   */
   retryLater(retry: () => void): void {
     if (this.#retries.size === 0) this.#failedMs = now();
     this.#retries.add(retry);
   }
 
   /**
-   * Runs the functions from {@link retryLater}, if `RETRY_MS` has passed since the first of them was registered. The
-   * watch of each editor calls this before every request. A timer is not used, because it would keep a process alive
-   * whose editors are all closed.
+   * Retries the failed calls on the offline store, by running the functions from {@link retryLater}, if `RETRY_MS` has
+   * passed since the first of them was registered. The watch of each editor calls this before every request. A timer is
+   * not used, because it would keep a process alive whose editors are all closed.
    */
   retry(): void {
     if (now() - this.#failedMs < RETRY_MS) return;

@@ -1,6 +1,6 @@
 /**
- * Declares `fileStore`, an offline store in files, without the types of Node.js, because a project for browsers does
- * not have those.
+ * Exports `fileStore`, an offline store in files. The implementation is in `#platform`, so that this file needs no
+ * types of Node.js, which a project for browsers does not have.
  */
 import { storeInDirectory } from "#platform";
 import type { OfflineStore } from "../../base/offline-store.js";

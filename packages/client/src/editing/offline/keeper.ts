@@ -61,8 +61,9 @@ export class Keeper implements RecordEditor {
    */
   #user: string | null | undefined;
   /**
-   * Whether the editor's entry in the offline store is out of date, but would look current after a reload. That happens
-   * if a write of the entry fails, and so does the delete of the marker (the trust key) that declares it current.
+   * Whether the editor's entry in the offline store is out of date, but would look current after a reload. An entry
+   * counts as current while a separate marker entry exists, which is deleted if a write of the entry fails. This flag
+   * is set if that delete has failed too.
    */
   #isBehind = false;
   #isHandedOver = false;
@@ -96,8 +97,9 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Whether the offline store has an outdated version of the editor's unsent changes, and could not mark it as
-   * outdated. If the editor saved its changes to the cluster now, the next editor would send them again after a reload.
+   * Whether the last write of the editor's unsent changes to the offline store has failed, and the older entry there
+   * could not be marked as outdated either. If the editor saved its changes to the cluster now, that entry would not
+   * say so, and the next editor would send them again after a reload.
    */
   get isBehind(): boolean {
     return this.#isBehind && this.isActive;
@@ -113,10 +115,9 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Takes over an entry of unsent changes (`owned`) that an earlier editor has left in the offline store, and returns
-   * its contents. This keeper's editor counts its changes (calls of `set` or `remove`), and `changes` is the count that
-   * it starts with after restoring the entry. That many then count as stored on the device, unless the earlier editor
-   * had failed to write them and has passed them on in memory.
+   * Takes over an entry of unsent changes (`owned`) that an earlier editor has left, and returns its contents.
+   * `changes` is how many changes (calls of `set` or `remove`) the new editor counts the entry as. They count as stored
+   * on the device (`kept`), unless the earlier editor failed to write them, and has handed them over in memory.
    */
   adopt(owned: Owned, changes: number): Adopted {
     const adopted = owned.waiting as Adopted;
@@ -145,7 +146,7 @@ export class Keeper implements RecordEditor {
 
   /**
    * Emits a warning that the editor, which is closed, cannot send its changes because of an error that is not
-   * temporary. It needs a warning because the program no longer reads the `error` property of a closed editor.
+   * temporary. The error would otherwise go unnoticed, because a program does not read a closed editor's `error`.
    */
   warn(error: Error): void {
     if (this.#owned !== undefined) warnOfUnsent(this.#owned, error);
@@ -174,8 +175,8 @@ export class Keeper implements RecordEditor {
     const onFlush = this.editor.stop();
     await this.keep();
     const snapshot = this.editor.snapshot();
-    // If everything is saved, no editor takes over. This object then stays responsible for removing the editor's entry
-    // of unsent changes from the offline store.
+    // Handing the changes over stops this object's writes to the offline store. Without unsaved changes there is
+    // nothing to hand over, and this object must stay able to remove the editor's entry from that store.
     this.#isHandedOver = snapshot !== undefined;
     const record = await snapshot?.record.catch(() => undefined);
     const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;
@@ -237,7 +238,7 @@ export class Keeper implements RecordEditor {
 }
 
 /**
- * A special value for the field `trust` of unsent changes that one editor hands to the next in memory. It says that
- * writing them to the offline store has failed, so the next editor must not count them as stored there.
+ * When one editor hands its unsent changes to the next in memory, it puts this value into their field `trust` if it has
+ * failed to write them to the offline store. The next editor then does not count them as stored there.
  */
 const UNWRITTEN = "unwritten";

@@ -47,7 +47,7 @@ export class LocalData {
     this.device = new Device(option, transport, tokens);
     this.outbox = new Outbox(this.device);
     // Handles another client's request to discard changes or to erase the store. Errors are ignored here, because that
-    // client works on the store itself afterwards, and reports a failure to its caller.
+    // client afterwards removes the entries itself or checks that they are gone, and reports a failure to its caller.
     this.device.onRequest = (event) =>
       (event.kind === "discard"
         ? this.outbox.discardOwn(event.prefix)
@@ -87,9 +87,9 @@ export class LocalData {
   }
 
   /**
-   * Call it when a watch starts, or restarts after an error. The cluster counts as unreachable until
-   * {@link noteReached}. Meanwhile this client normally leaves the unsent changes of a tab that closes in the offline
-   * store, since it could not send them.
+   * Call it when an editor's watch starts, or restarts after an error. The cluster then counts as unreachable until
+   * {@link noteReached}. If another tab closes meanwhile, this client could not send that tab's unsent changes, so it
+   * takes them over only for an editor that is opening, or to discard them.
    */
   noteWaiting(): void {
     this.outbox.isCutOff = true;

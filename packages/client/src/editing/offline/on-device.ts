@@ -1,4 +1,7 @@
-/** An editor's part of the offline store: the local copy of its document, and the entry with its unsent changes. */
+/**
+ * Connects one editor to the offline store. It caches the editor's document there, writes its unsent changes, and
+ * restores both when the editor opens.
+ */
 import { itemKeyOf } from "../../base/key.js";
 import type { ReadResult } from "../../base/results/read-result.js";
 import { Age } from "../../base/waits/time.js";
@@ -17,7 +20,10 @@ import { namesOf } from "./records.js";
 import { UnreadableRecords } from "./unreadable-records.js";
 import type { KvorumError } from "../../base/errors.js";
 
-/** What `OnDevice`, an editor's part of the offline store, needs of the `EditorDriver` that runs the editor. */
+/**
+ * The callbacks into an editor's main loop (`EditorDriver`) that `OnDevice` needs. `OnDevice` writes that editor's
+ * unsaved changes to the offline store, and restores them from there.
+ */
 export interface DeviceHost extends Omit<KeptEditor, "isClosed" | "snapshot"> {
   /**
    * The error of the editor's last failed save, unless it is temporary or comes from closing the client. It is stored

@@ -21,9 +21,9 @@ export interface Owned {
   readonly key: string;
   readonly release: Release;
   /**
-   * The key of the marker that the stored entry names (its trust key, see keeper.ts). The entry counts as up to date
-   * only while the offline store has that marker, which is deleted if a later write of the entry fails. Empty if the
-   * entry may be out of date, and undefined until the entry is first written.
+   * The key of a separate marker in the offline store, which vouches that this entry mentions every save that was sent.
+   * If rewriting the entry fails, the marker is deleted, so that the next editor knows that it may be out of date
+   * (keeper.ts). Empty if the entry has no such marker, and undefined until the entry is first written.
    */
   trust: string | undefined;
   /** Set while no editor has taken over the entry. It is the entry's contents, or the error of reading them. */
@@ -39,7 +39,8 @@ export interface Adopted extends Unsent {
   readonly isInDoubt: boolean;
   /**
    * Set if a closed editor has handed these changes over. The editor that takes them calls this function with the
-   * promise of its own `flush`, whose result then settles the calls that were waiting for the closed editor to save.
+   * promise of its own `flush`. The calls of `flush` and `close` that still wait on the closed editor then settle with
+   * that promise.
    */
   readonly onFlush?: ((flushed: Promise<void>) => void) | undefined;
 }
@@ -149,10 +150,11 @@ export class Outbox {
   }
 
   /**
-   * Finds the entries of unsent changes for an editor that is opening, and passes them to `use`. `names` are the
-   * bucket, the key and, for a single document, its sort key. Entries that an open editor has, or that another tab
-   * keeps locked, are left out. An editor of this client that is closed but still sending hands its entry over. Any
-   * readable entry for which `use` starts no editor is sent in the background.
+   * Finds the entries of unsent changes that earlier editors have left in the offline store, and passes them to `use`,
+   * so that an editor that is opening can continue from them. `names` are the bucket, the key and, for a single
+   * document, its sort key. Entries that an open editor has, or that another tab keeps locked, are left out. If a
+   * closed editor of this client is still sending an entry, that editor is ended and the entry included. Any readable
+   * entry for which `use` starts no editor is sent in the background.
    * @throws KvorumError if the store fails.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
@@ -218,9 +220,9 @@ export class Outbox {
   }
 
   /**
-   * Makes the search for an opening editor's unsent changes (`take`) wait for `write`, which may create an editor's
-   * entry of unsent changes in the offline store. Otherwise an editor that opens just after another was closed would
-   * miss that one's changes.
+   * Registers `write`, a running write to the offline store that may create a new entry of unsent changes. An editor
+   * that is opening waits for it before it looks for such entries (`take`). Otherwise it would miss the changes of an
+   * editor that was closed just before.
    */
   expect(write: Promise<void>): void {
     this.#expected.add(write);
@@ -263,7 +265,8 @@ export class Outbox {
     const all = [...this.#owned.values()];
     await Promise.all(all.map(async ({ editor }) => editor?.isClosed && editor.handOver()));
     for (const owned of all) this.#letGo(owned);
-    // Tell the open editors that the offline store no longer has their changes, so that their `isKept` becomes false.
+    // The open editors can no longer rely on the offline store. `rewrite` resets their count of the changes that it
+    // holds, so that their `isKept` becomes false while they have unsaved changes.
     for (const { editor } of all) if (editor?.isClosed === false) editor.rewrite();
   }
 
@@ -363,8 +366,8 @@ export class Outbox {
 const warned = new WeakSet<object>();
 
 /**
- * Warns, once for each entry of the offline store, about unsent changes that no open editor shows and that cannot be
- * sent unless the program acts.
+ * Warns that unsent changes are stuck in the offline store, because they are unreadable or a closed editor's save was
+ * refused. No open editor shows that error. It warns once for each entry.
  */
 export function warnOfUnsent(owned: Owned, error: Error): void {
   if (warned.has(owned)) return;

@@ -34,7 +34,10 @@ export interface Described extends KeptValue {
   readonly error: Error | undefined;
 }
 
-/** The members of `Outbox` that are needed to list unsent changes. */
+/**
+ * The properties of `Outbox`, which manages this client's entries of unsent changes, that `pendingIn` needs to list
+ * those entries.
+ */
 interface Records {
   readonly device: Device;
   readonly owned: ReadonlyMap<string, { readonly editor: { describe(): Promise<Described | undefined> } | undefined }>;
@@ -42,9 +45,9 @@ interface Records {
 }
 
 /**
- * For each object that `pendingIn` has returned, the prefix of its document's keys in the offline store. If the stored
- * changes cannot be read, the object has no bucket and key from which `discard` could compute that prefix, so only this
- * map can find them.
+ * For each object that `kv.offline.pending()` has returned, the prefix of its document's keys in the offline store.
+ * `kv.offline.discard()` looks the object up here. It cannot always compute the prefix, because the object has no
+ * bucket and key if the stored changes are unreadable.
  */
 const prefixes = new WeakMap<object, string>();
 

@@ -23,9 +23,9 @@ export const OWNER_KEY = "kvorum/owner";
 export const TRUST_KEYS = "kvorum/trust/";
 export const UNSENT_KEYS = "kvorum/unsent/";
 /**
- * The prefixes of all keys of a user's data, in the order in which they are erased. The marks that a collection is
- * completely copied (`list/`) go before the copies (`copy/`), so that a crash in between leaves no such mark without
- * its items.
+ * The prefixes of all keys of a user's data, in the order in which they are erased. An entry under `list/` says that
+ * all items of a collection are cached under `copy/`. It is erased first, because after a crash in between it would
+ * make the collection look empty.
  */
 export const DATA_KEYS = [UNSENT_KEYS, "kvorum/list/", "kvorum/copy/", TRUST_KEYS, OWNER_KEY];
 
@@ -99,10 +99,10 @@ export interface Unsent extends Owner, KeptValue {
    */
   readonly isDeleting: boolean;
   /**
-   * The key of a marker in the offline store (the trust key), which is deleted if a later write of these changes fails.
-   * While the marker exists, this entry is up to date: no save was sent that it does not mention (keeper.ts). The key
-   * is empty if the entry's changes were restored from a possibly outdated entry, and the editor has not yet found out
-   * whether it is safe to send them.
+   * The key of a separate marker in the offline store, which vouches that this entry mentions every save that was sent.
+   * If rewriting this entry fails, the marker is deleted, which works even in a full store (keeper.ts). Empty if these
+   * changes were restored from an entry without a marker, and the editor has not yet found out whether sending them
+   * could apply them twice.
    */
   readonly trust: string;
 }
@@ -227,8 +227,8 @@ export class Records {
   }
 
   #decoded<Stored, R>(given: Uint8Array, read: (stored: Stored, blobs: readonly Uint8Array[]) => R): R {
-    // Copy the bytes, because an offline store may reuse its buffer, or return a Node.js `Buffer`, whose `slice` does
-    // not copy.
+    // Copy the bytes, because the decoded value may keep parts of them. An offline store may reuse its buffer, or
+    // return a Node.js `Buffer`, whose `slice` shares memory instead of copying.
     const bytes = new Uint8Array(given);
     const check = bytes.length > HEAD_BYTES ? new DataView(bytes.buffer).getBigUint64(1) : undefined;
     if (check !== this.primitives.hash64(bytes.subarray(HEAD_BYTES))) throw new UnreadableRecord("is damaged");

@@ -25,8 +25,8 @@ export type StoreEvent =
 export type Listener = (event: StoreEvent) => Promise<void>;
 
 /**
- * The most concurrent calls on an offline store that the program passes in, since a file store opens a file for each
- * call. IndexedDB has no limit, because it is fastest if it gets all calls at once.
+ * The limit on concurrent calls if the program supplies its own offline store, because a store such as `fileStore`
+ * opens a file for each call. The built-in IndexedDB store has no limit, because it is fastest with all calls at once.
  */
 const CALLS_MAX = 32;
 
@@ -59,6 +59,8 @@ export class SharedStore {
   }
 
   /**
+   * Returns the one `SharedStore` of this process for the given value of the client's option `offline`: the name of an
+   * IndexedDB database, or the program's own store.
    * @throws ValidationError if the option is a database name, and the runtime has no IndexedDB and is neither a web
    * page nor a web worker.
    */

@@ -18,14 +18,18 @@ export class UnreadableRecords {
     return this.#failure ?? this.errorAt("");
   }
 
-  /** The error of the first unreadable entry of unsent changes whose key in the store begins with `prefix`. */
+  /**
+   * Why the unsent changes whose key in the offline store begins with `prefix` cannot be read, if there are such
+   * changes. A list editor passes the prefix of one item, to show the error on that item.
+   */
   errorAt(prefix: string): Error | undefined {
     return this.#records.find(({ key, waiting }) => waiting && key.startsWith(prefix))?.waiting as Error | undefined;
   }
 
   /**
-   * Finds the entries of unsent changes for an opening editor, like `Outbox.take`. But `use` gets only the readable
-   * entries, and none if the store fails. Never rejects.
+   * Finds the entries of unsent changes that earlier editors have left in the offline store, for an editor that is
+   * opening. `names` are the bucket, the key and, for a single document, its sort key. `use` gets the readable entries,
+   * or none if the store fails. That failure, or an unreadable entry, is reported in `error`, so this never rejects.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
     const sort = (records: readonly Owned[]): void => {

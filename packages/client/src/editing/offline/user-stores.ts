@@ -26,8 +26,8 @@ const EMPTY: OwnStore = {
 
 export class UserStores {
   /**
-   * The prefix of the offline store's keys for this client's user, once {@link own} has chosen it. Empty if the user's
-   * keys have no prefix.
+   * The prefix that separates this user's keys in the offline store from those of other users, once {@link own} has
+   * chosen it. It stays empty for the one user, or client without a grant, to whom the unprefixed keys belong.
    */
   prefix = "";
   #own: Promise<OwnStore> | undefined;
@@ -61,8 +61,8 @@ export class UserStores {
   }
 
   /**
-   * Writes the entry that names this client's user as the offline store's last user, whose data a client opens if it
-   * gets no token, as when it starts offline. Call it after the store has been cleared.
+   * Notes in the offline store that this client's user was the last to use it. A client that gets no token, as when it
+   * starts offline, opens that user's data. Call it after the store has been cleared, which removes the earlier note.
    */
   async remember(): Promise<void> {
     const user = this.tokens.lastUser ?? this.tokens.user;
@@ -89,7 +89,8 @@ export class UserStores {
     const [first, last] = await Promise.all([this.#ownerAt(OWNER_KEY), this.#ownerAt(LAST_USER_KEY)]);
     const isKnown = tokens.current !== undefined || tokens.lastUser !== undefined;
     const user = isKnown ? (tokens.lastUser ?? null) : (last ?? first)?.user;
-    // The client is about to open this user's data, so from now on it must accept only this user's grants.
+    // The client is about to open this user's offline data, so bind it to this user. It then ignores the tokens of any
+    // other user, who would otherwise see that data.
     if (typeof user === "string") tokens.user ??= user;
     if (isKnown && user !== (last?.user ?? null)) await store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
     const isFirst = first === undefined ? typeof user !== "string" : first.user === undefined || first.user === user;
