@@ -1,5 +1,6 @@
 /**
- * Hooks for React 18 and later: `live`, `edit` and `editAll` for as long as a component is mounted (docs/guide/react.md).
+ * Hooks for React 18 and later (docs/guide/react.md). While a component is mounted, `useLive` keeps the result of a
+ * read up to date, `useEditor` edits one document, and `useListEditor` edits the documents under one key.
  * @packageDocumentation
  */
 export { useEditor, type EditorSource, type EditorState, type UseEditorOptions } from "./react/use-editor.js";

@@ -15,7 +15,7 @@ import {
 import { secondsOf, type Duration } from "./base/durations.js";
 import { ValidationError } from "./base/errors.js";
 
-/** What {@link signGrant} signs. */
+/** The contents of a grant, which {@link signGrant} signs: the user, what that user may do, and for how long. */
 export interface GrantOptions {
   /**
    * The user's ID. It is recorded as the writer of the user's writes, appears in the audit log, and keeps the

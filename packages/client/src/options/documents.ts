@@ -43,7 +43,10 @@ export interface Document<T> {
   readonly trace?: Trace;
 }
 
-/** The options of `update`. The timeout covers all runs of your function, including their reads and writes. */
+/**
+ * The options of a document's `update`, which reads the document, calls your function with it, and writes the result.
+ * That may be repeated after a concurrent write, and the timeout covers all repetitions together.
+ */
 export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedge">;
 
 export interface InitialOptions<T> extends DocumentUpdateOptions {
@@ -69,13 +72,14 @@ export interface BaseOption {
   readonly base?: SaveBase | null | undefined;
 }
 
-/** The options of `put`. */
+/** The options of a document's `put`. */
 export interface SaveOptions extends PutOptions, BaseOption {}
 
 export interface DecideOptions extends WriteOptions, BaseOption, Pick<ReadOptions, "r"> {
   /**
-   * The causal context of the read that showed the conflicts. A conflicting value that was written after that read
-   * stays in conflict. Without a context, the call replaces all conflicting values at its paths.
+   * The causal context of the read that showed the conflicts which `decide` is to resolve. A conflicting value that was
+   * written after that read stays in conflict. Without a context, `decide` replaces all conflicting values at the paths
+   * that it is given.
    */
   readonly context?: string | undefined;
 }

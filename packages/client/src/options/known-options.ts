@@ -15,9 +15,9 @@ import { checkOwnOptions } from "./option-check.js";
 import { CALLS, type CallName } from "./calls.js";
 
 /**
- * Matches the names of the reads, such as `documents.get`, that only warn of an unknown option, unless the program
- * seems to rely on it. They are lenient because a program may pass one object to its reads and its writes. All other
- * calls reject an unknown option, including `count`.
+ * Matches the names of the reads, such as `documents.get`, that only warn of an unknown option, because a program may
+ * pass one object to its reads and its writes. They still fail if ignoring the option could give a wrong result, as for
+ * a misspelled `prefix`. All other calls, including `count`, reject an unknown option.
  */
 const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
 /**
@@ -144,7 +144,8 @@ const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
 const OF_READ = ["context", "base", "ifVersion"];
 
 /**
- * Rejects conditions that the call does not support, because ignoring one would make the write unconditional (I382).
+ * Rejects options that look like a condition of a write, such as `ifMatch` or `context`, if they are not in `list`, the
+ * options that the call supports. Ignoring one would make the write unconditional (I382).
  * @throws ValidationError
  */
 function refuseConditions(call: string, options: object, list: readonly string[]): void {
@@ -175,8 +176,8 @@ export function refuseUnknownOfEntry(entry: object): void {
 const conditionsOfOperations = { get: [], put: ["context", "base", "ifAbsent"], delete: ["context", "base"] };
 
 /**
- * Rejects unsupported conditions in one operation of an eventually consistent bucket's `batch`. Otherwise some would be
- * silently ignored, such as a `context` in a `get`.
+ * Rejects a get, put or delete in an eventually consistent bucket's `batch` if it has a condition that it does not
+ * support, such as `ifAbsent` in a delete or `context` in a get. Otherwise some would be silently ignored.
  * @throws ValidationError
  */
 export function refuseConditionsOfOperation(operation: { readonly op: "get" | "put" | "delete" }): void {
@@ -238,9 +239,9 @@ export function copyOfOptions<T extends object>(call: CallName, options: T): T {
 }
 
 /**
- * Checks the names of a call's options, and the values of some (`checkOwnOptions`). Returns the options, without an
- * `expires` that must be ignored. `key` is the key of the call, if it may be given an earlier result for that key as
- * its options, as a put may.
+ * Checks the names of a call's options, and the values of some (`checkOwnOptions`). Returns the options, but with
+ * `expires` unset if it is null, or was copied from a read's result and a `ttl` overrides it. `key` is the call's key,
+ * for a call that may get an earlier result as its options: that result's `sort` field is then not rejected.
  * @throws ValidationError for an option that the call does not have, unless the call is a read that can safely ignore
  * it.
  */
@@ -256,8 +257,8 @@ export function taken<T extends object>(call: CallName, options: T, key?: Key): 
   const hasMajority = isConsistent(call) || call === "transaction";
   if (hasMajority) refuseQuorums(options);
   const { ttl, expires: given, explain } = options as Record<string, unknown>;
-  // Copy the options, because `explain` is called only when the response has arrived, and the program may change its
-  // object before that.
+  // `explain` is a callback for the request's trace, and is looked up in the options only when the response has
+  // arrived. Copy them, because the program may change its object before that.
   if (typeof explain === "function") options = copyOfOptions(call, options);
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };

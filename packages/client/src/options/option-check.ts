@@ -45,7 +45,7 @@ const SHARED = {
   hedge: (value) =>
     isNumber(msOf(value, "hedge"), 0, Infinity) ? undefined : `hedge is milliseconds, not ${shown(value)}`,
   pageSize: (value) => (isCount(value) ? undefined : `pageSize is 1-${sharedLimits.listLimitMax}, not ${shown(value)}`),
-  // The cast is safe: `ttlProblem` reports everything that is not a whole number.
+  // The value may not be a number despite the cast, but `ttlProblem` rejects everything that is not a whole number.
   ttl: (value) => ttlProblem(secondsOf(value) as number),
   r: quorumOf,
   w: quorumOf,

@@ -1,4 +1,6 @@
-/** Converts a node's response to a watch or a subscription's worker into the page that transports return. */
+/**
+ * Converts a node's response with changed keys, for a watch or a subscription, into the page that transports return.
+ */
 import type { ClientWatched, SubscriptionSaid, TextCodec } from "@kvorum/core/client";
 import { ReadResult } from "../base/results/read-result.js";
 import type { ChangePage, WorkPage } from "./transport.js";

@@ -9,9 +9,9 @@ export class ClientState {
   readonly editors = new OpenEditors();
   readonly yjsBuckets = new YjsBuckets();
   /**
-   * The warnings already given about a live query that reads keys whose changes it does not watch, and whose result can
-   * therefore be stale. Each entry names the query's bucket and the bucket of those keys, so that the warning is given
-   * only once for each pair.
+   * A live query runs a program's function again when the keys that it watches change. If the function also reads other
+   * keys, its result can be stale, and the client warns. This has the pairs of the query's bucket and those keys'
+   * bucket that were already warned of, so that each pair gets only one warning.
    */
   readonly unfollowed = new Set<string>();
   /**

@@ -14,7 +14,7 @@ export class DrawnKey {
   /**
    * Calls `send` with the current idempotency key, for one attempt. The next attempt gets a new key only if this one
    * fails with `quorum-not-met`, and no attempt so far can have taken effect. The key determines which members store
-   * the transaction record, so a new key may avoid those that are down.
+   * the record of the transaction's outcome, so a new key may avoid those that are down.
    */
   async use<T>(send: (idempotencyKey: string) => Promise<T>): Promise<T> {
     try {

@@ -1,6 +1,7 @@
 /**
- * Tracks the editors of one client that are still open, so that they save when the page is hidden or the client is
- * closed, and pause while the client deletes their document.
+ * An editor holds a document for a user interface, and saves its changes in the background. This file tracks the open
+ * editors of one client, so that they save when the web page is hidden or the client is closed, and pause while the
+ * client deletes their document.
  */
 import { nameOf, type Key } from "../base/key.js";
 import { onPageEnd } from "../base/platform/page-end.js";
@@ -12,15 +13,15 @@ export interface OpenEditor {
   readonly end: () => Promise<void>;
   /**
    * The document that the editor edits. `name` identifies its key, as `nameOf(bucket, key)` returns it. `hold` pauses
-   * the editor's saves while the client deletes that key. The field is missing for a Yjs provider, which registers here
-   * only to be saved and closed like an editor.
+   * the editor's saves while the client deletes that key. The field is missing for a provider, the object that syncs a
+   * document of the CRDT library Yjs. That registers here only to be saved and closed like an editor.
    */
   readonly document?: { readonly bucket: string; readonly name: string; readonly hold: () => HeldSaves };
 }
 
 /**
- * An editor saves changes of a document in the background. This is an editor whose saves are paused while its client
- * deletes that document. A save that is concurrent with the delete would bring the document back.
+ * A handle on a document's editor, whose background saves are paused while its client deletes that document. A save
+ * that is concurrent with the delete would bring the document back.
  */
 export interface HeldSaves {
   /**
@@ -38,8 +39,9 @@ export interface HeldSaves {
 
 export interface StoredSave {
   /**
-   * The causal context that the save was based on. The field `context` is the one that the save's response returned. If
-   * a delete that ran meanwhile covers `from`, the client deletes the saved version too, by using `context`.
+   * The causal context on which an editor has based this save of a document. `context` is the one that the save has
+   * returned. If the same client has meanwhile deleted the document with a context that covers `from`, it deletes the
+   * saved version too, by using `context`. Otherwise that version would keep the document alive.
    */
   readonly from: string;
   readonly context: Uint8Array;
@@ -63,8 +65,8 @@ export class OpenEditors {
   }
 
   /**
-   * Pauses the saves of the editors of one key, or without `key` of a whole bucket. Call this before deleting that key
-   * or bucket, because a concurrent save would bring a document back.
+   * Pauses the background saves of this client's document editors for one key, or without `key` for a whole bucket.
+   * Call this before deleting that key or bucket, because a concurrent save would bring a document back.
    */
   holdSaves(bucket: string, key?: Key): HeldSaves[] {
     const held: HeldSaves[] = [];

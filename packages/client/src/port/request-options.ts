@@ -55,14 +55,14 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    */
   readonly queueMs?: number | undefined;
   /**
-   * Set if this request is part of a call for many keys, such as `getMany`. Once one request of that call was sent, an
-   * overloaded client no longer rejects the others early to shorten its queue. Otherwise nearly every such call would
-   * lose some of its keys.
+   * Set if this request is part of a call for many keys, such as `getMany`. An overloaded client shortens its queue by
+   * rejecting requests before their timeout, but it spares those of such a call once one of them was sent. Otherwise
+   * nearly every such call would fail for some of its keys.
    */
   readonly bulk?: Bulk | undefined;
 }
 
-/** Options of reads. */
+/** The options of a read that can be hedged, which means sent to a second member if the first is slow. */
 export interface HedgeOptions extends CallOptions {
   /**
    * After this many milliseconds without a response, the client also sends the read to a second member. The first
@@ -93,8 +93,8 @@ export interface TransactOptions extends CallOptions {
   readonly reservation?: Transact["reservation"];
   /**
    * A number from 0 to below 1 that selects the coordinator. Over TCP, requests with the same number go to the same
-   * member, as long as that member responds promptly. Clients that compete for a key use the same number, so that one
-   * member can queue them.
+   * member, as long as that member responds promptly. A transaction draws a random number for its requests. But if it
+   * competes with others for a key, it derives the number from that key, so that one member can queue them all.
    */
   readonly affinity?: number | undefined;
 }
@@ -103,9 +103,10 @@ export interface GetOptions
   extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Called before each retry of the read. A retried read of an update has a `lostForMs` above 0, as if the update had
-   * lost against a concurrent write, so the owner makes other updates of the key wait for it. An update of a document
-   * learns of that through this function, because it must release the waiting updates if it then writes nothing.
+   * Called before each retry of the read. If the read begins a read-modify-write update, the retry is sent as if that
+   * update had lost a race (`lostForMs` above 0), so the owner makes other updates of the key wait for its write. An
+   * update of a document notes that in this callback, because it must tell the owner to let them go on if it then has
+   * nothing to write.
    */
   readonly onRetry?: (() => void) | undefined;
 }
@@ -131,8 +132,9 @@ export interface DeleteOptions
    */
   readonly attempt?: number | undefined;
   /**
-   * For a retry: the milliseconds since the first attempt began. It is undefined if that is not known. If a strongly
-   * consistent key has lost old deduplication records, this can show that the write's own is not among them.
+   * For a retry: the milliseconds since the first attempt began, or undefined if that is not known. If a strongly
+   * consistent key has lost some old deduplication records, the member can tell from this that they predate the write.
+   * It then knows that it would recognize an earlier attempt, and need not fail the retry.
    */
   readonly ageMs?: number | undefined;
   /**
@@ -157,8 +159,8 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    */
   readonly changes?: Uint8Array | undefined;
   /**
-   * The merge rules of the program's resolver. They are not sent: `RuleWarningsTransport` only warns if one of them
-   * cannot be applied to the written value.
+   * The merge rules from which the program's resolver, its function for merging siblings, was built. They are not sent.
+   * `RuleWarningsTransport` only warns if one cannot be applied to the written value, as `sum` cannot to a string.
    */
   readonly rules?: MergeRules | undefined;
   /**
@@ -201,7 +203,7 @@ export interface WriteResult {
   readonly context: Uint8Array;
   /** The number of concurrent values (siblings) that the coordinator has for the key after the write. */
   readonly siblings: number;
-  /** The new version, if the key is in a strongly consistent bucket. */
+  /** For a strongly consistent key: the ID of the new version, which a later write can pass as `ifVersion`. */
   readonly version?: string | undefined;
   /** After a patch: the new value. */
   readonly value?: Uint8Array | undefined;

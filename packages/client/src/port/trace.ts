@@ -24,8 +24,8 @@ import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage
 export const REQUEST_CHANNEL = "kvorum.request";
 
 /**
- * The trace of one request. All events of the request carry this same object, with more fields filled in by the later
- * ones.
+ * What subscribers of the client's tracing channel (`diagnostics_channel`) learn about one request. They get this same
+ * object at the request's start and at its end, when more of its fields are filled in.
  */
 export interface RequestTrace {
   readonly operation:
@@ -45,7 +45,10 @@ export interface RequestTrace {
   readonly key: string | undefined;
   /** The sort key, if the request has one. */
   readonly sort?: string | undefined;
-  /** The `host:port` of the node to which the request was last sent, or `embedded` for a node in this process. */
+  /**
+   * The address of the node to which the request was last sent, such as its `host:port`, or `embedded` for a node in
+   * this process.
+   */
   target: string | undefined;
   /**
    * How often the request was retried after a temporary error, a timeout or a lost connection. Not counted are a repeat

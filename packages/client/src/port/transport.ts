@@ -47,7 +47,10 @@ export interface WorkPage extends Pick<SubscriptionSaid, "restart"> {
   readonly changes: readonly (ChangePage["changes"][number] & { readonly ticket: string })[];
 }
 
-/** With `isCount`, which `count` sets, a node may leave the items out of a page, and return only their number. */
+/**
+ * Part of a list query. The client's method `count` sets `isCount`, which lets a node return only the number of items
+ * in a page, without the items.
+ */
 export interface Counting {
   readonly isCount?: boolean | undefined;
 }
@@ -70,7 +73,8 @@ export type FindQuery = Omit<NodeFindQuery, "bucket" | "bytesMax"> & Counting;
 
 export interface FindPage {
   /**
-   * The number of items in this page. It is set only if the query had `isCount`, and the node has left the items out.
+   * The number of items in this page. It is set only if the query has asked for just a count (`isCount`), and the node
+   * has therefore left `items` empty.
    */
   readonly count?: number;
   readonly items: readonly (ItemKey & { readonly read: ReadResult; readonly cursor: string })[];
@@ -84,7 +88,8 @@ export interface EntryPage {
 
 export interface RangePage {
   /**
-   * The number of items in this page. It is set only if the query had `isCount`, and the node has left the items out.
+   * The number of items in this page. It is set only if the query has asked for just a count (`isCount`), and the node
+   * has therefore left `items` empty.
    */
   readonly count?: number;
   readonly items: readonly { readonly sort: string; readonly read: ReadResult }[];
@@ -92,8 +97,9 @@ export interface RangePage {
 }
 
 /**
- * A call that fails rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not
- * modify the bytes that they pass until the call has settled.
+ * Sends a client's requests to the cluster, with values as bytes. A call that fails rejects with a {@link KvorumError}
+ * or with the reason of the caller's signal. Callers must not modify the bytes that they pass until the call has
+ * settled.
  */
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */
@@ -115,9 +121,9 @@ export interface Transport {
    */
   readonly defaultTimeoutMs: number;
   /**
-   * Checks the size of a value without sending it. This is needed if several updates are combined into one write,
-   * because only the last update's value is sent. `heldBytes` is the size of the document that the value replaces. A
-   * merge of siblings may exceed the size limit, and an edit of it may then keep about that size.
+   * Checks the size of a value without sending it. If several updates of a key are combined into one write, only the
+   * last one's value is sent, so each is checked with this instead. `heldBytes` is the size of the document that the
+   * value replaces. If a merge of siblings has made that larger than the size limit, the value may be about as large.
    * @throws ValidationError if a put of the value would be rejected for its size.
    */
   checkSize(value: Uint8Array, heldBytes?: number): void;
@@ -125,11 +131,14 @@ export interface Transport {
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
-  /** Waits for the next page of changes. `RetryingTransport` does not retry this request, so the caller must. */
+  /**
+   * Waits for the next page of changed keys that match `query`. `RetryingTransport` does not retry this request, so the
+   * caller must.
+   */
   watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
   /**
-   * Opens or deletes a subscription, or exchanges a worker's results for new changes. `RetryingTransport` does not
-   * retry this request, so that is left to the caller.
+   * Opens or deletes a subscription, or reports which changes a worker has handled and fetches its next ones.
+   * `RetryingTransport` does not retry this request, so that is left to the caller.
    */
   subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;

@@ -1,4 +1,7 @@
-/** The options that a program passes to reads and writes, and that reach a transport as they are or converted. */
+/**
+ * The public options of a program's reads and writes. The options that a transport takes (request-options.ts) reuse
+ * some of them, and have others in a converted form, such as a timeout in plain milliseconds.
+ */
 import type { IndexSetting, MergeRules, QuorumArg, Trace } from "@kvorum/core/client";
 import type { Duration } from "../base/durations.js";
 
@@ -70,8 +73,9 @@ export interface WriteOptions extends CallOptions, ExplainOptions {
 
 export interface DeleteOptions extends WriteOptions {
   /**
-   * Also erases the key's history, which can still have overwritten or conflicting values, on every node and at linked
-   * sites. The key need not have a value.
+   * Also erases the key's history, on every node and at linked sites. The history has old values that nodes keep for a
+   * while, after last-write-wins has overwritten them or they were discarded from a conflict. The key need not have a
+   * value now.
    */
   readonly purge?: boolean | undefined;
 }
@@ -115,7 +119,8 @@ export interface BucketModel<Index extends string = string> {
   readonly merge?: MergeRules | undefined;
   /**
    * Secondary indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has an index of that name with
-   * different paths or a different `local`, `find` fails.
+   * different paths or a different `local` (whether each key has a separate index of its own items), a `find` on it
+   * fails.
    */
   readonly indexes?: { readonly [Name in Index]: IndexSetting } | undefined;
 }

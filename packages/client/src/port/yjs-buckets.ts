@@ -1,6 +1,6 @@
 /**
- * Warns a program that calls `delete` on the key of a Yjs document. That does not delete the document, for which the
- * program must call `deleteDoc` (I1504).
+ * Warns a program that calls `delete` on the key of a document of the CRDT library Yjs. Such a document is stored as
+ * many items with sort keys under that key, which `delete` leaves in place. The program must call `deleteDoc` (I1504).
  */
 import { warn } from "#platform";
 import { hasSort, shownKey, type Key } from "../base/key.js";

@@ -6,8 +6,8 @@ import { closeUnmounted } from "./unmount.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
 /**
- * What `useEditor` can edit: the result of `kv.documents(name)`, or one of its collections. For a collection, `key` is
- * a sort key.
+ * What `useEditor` can edit: the result of `kv.documents(name)`, or a `collection(key)` of that, which has the
+ * documents under one key. For a collection, the `key` of `edit` is the sort key of one of those documents.
  */
 export interface EditorSource<T, K> {
   edit(key: K, options?: EditorOptions): Editor<T>;
@@ -15,8 +15,9 @@ export interface EditorSource<T, K> {
 
 export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
   /**
-   * Called if the editor closes, after an unmount or a change of the key, with a value that is stored neither in the
-   * cluster nor on the device. Without this callback, the error is an unhandled rejection.
+   * Called if unsaved changes are lost: the editor has closed, after an unmount or a change of the key, and its value
+   * is stored neither in the cluster nor in the client's offline store. Without this callback, the error is an
+   * unhandled rejection.
    */
   readonly onUnsaved?: ((error: Error, value: T) => void) | undefined;
 }

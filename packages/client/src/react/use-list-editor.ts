@@ -1,4 +1,4 @@
-/** The React hook for a collection's editor, `collection.editAll()`. */
+/** The React hook `useListEditor`, which edits a collection: the documents under one key, each with a sort key. */
 import { ValidationError } from "@kvorum/client";
 import { refuseUnknown } from "../options/known-options.js";
 import type { EditorOptions } from "../editing/editor.js";
@@ -6,20 +6,27 @@ import type { ListEditor, ListItem } from "../editing/list-editor.js";
 import { closeUnmounted } from "./unmount.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
-/** A collection of `kv.documents(name)`. */
+/**
+ * What `useListEditor` can edit: `kv.documents(name).collection(key)`, the documents that are stored under one key with
+ * different sort keys.
+ */
 export interface ListEditorSource<T> {
   editAll(options?: EditorOptions): ListEditor<T>;
 }
 
 export interface UseListEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
   /**
-   * Called if the editor closes, after an unmount or a change of the collection, with items whose changes are stored
-   * neither in the cluster nor on the device. Without this callback, the error is an unhandled rejection.
+   * Called if unsaved changes are lost: the editor has closed, after an unmount or a change of the collection, and the
+   * changes of `items` are stored neither in the cluster nor in the client's offline store. Without this callback, the
+   * error is an unhandled rejection.
    */
   readonly onUnsaved?: ((error: Error, items: readonly ListItem<T>[]) => void) | undefined;
 }
 
-/** The list editor's properties at this render. Its functions keep their identity until the collection changes. */
+/**
+ * What `useListEditor` returns: the edited documents and their status at this render, and functions to change them. The
+ * functions keep their identity until the hook gets another collection.
+ */
 export interface ListEditorState<T> extends Pick<ListEditor<T>, "items" | "status" | "error" | "isKept"> {
   /** Sets an item's value, or computes it from the current one if you pass a function. */
   readonly set: (sort: string, value: T | ((current: T | undefined) => T)) => void;
@@ -42,8 +49,8 @@ export interface ListEditorState<T> extends Pick<ListEditor<T>, "items" | "statu
 }
 
 /**
- * Edits a collection while the component is mounted, and saves the remaining changes when it unmounts. While
- * `collection` is null or undefined, `status` stays `loading`.
+ * Edits a collection (the documents under one key, each with a sort key) while the component is mounted, and saves the
+ * remaining changes when it unmounts. While `collection` is null or undefined, `status` stays `loading`.
  */
 export function useListEditor<T>(
   collection: ListEditorSource<T> | null | undefined,

@@ -1,4 +1,6 @@
-/** The React hook for live queries. */
+/**
+ * The React hook `useLive`, which runs a function that reads from a bucket, and runs it again when the data changes.
+ */
 import { useInsertionEffect, useMemo, useRef } from "react";
 import { warnOfUnknown } from "../options/known-options.js";
 import type { LiveOptions, LiveSource } from "../calls/live.js";
@@ -36,8 +38,8 @@ const RESTART_FIRST_MS = 1_000;
 const RESTART_MAX_MS = 30_000;
 
 /**
- * Runs `read` as a live query: returns its result, and renders again when a change in `source` changes that result.
- * Without a `source`, it stays loading.
+ * Returns the result of `read`, a function that reads from the bucket or collection `source`. It runs `read` again when
+ * the data in `source` changes, and renders again if the result differs. Without a `source`, it stays loading.
  */
 export function useLive<Source extends LiveSource, R>(
   source: Source | null | undefined,
@@ -75,9 +77,9 @@ function usePrevious<R>(state: LiveState<R>, client: unknown): LiveState<R> {
 }
 
 /**
- * Runs a live query, and passes each result to `show`, until the returned function is called. If an error such as
- * `forbidden` ends the query, it is restarted after a pause, because a component could not do that itself. It is not
- * restarted if the client has been closed.
+ * Runs `read` now and after each change in `source` (a live query), and passes each result to `show`, until the
+ * returned function is called. If an error such as `forbidden` ends the query, it is restarted after a pause, because a
+ * component could not do that itself. It is not restarted if the client has been closed.
  */
 function follow<R>(
   source: LiveSource,

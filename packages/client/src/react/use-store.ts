@@ -57,8 +57,9 @@ function subscriptionTo<State, Props>(store: Store<State, Props>, inputs: unknow
 }
 
 /**
- * The properties by which `placeOf` recognizes the same bucket or collection across renders. A `Documents` and a
- * collection have a `bucket`, and a bucket has an `owner`, which is an object that identifies its client.
+ * The properties by which `placeOf` recognizes the same bucket or collection across renders, although each render may
+ * create a new object for it. A bucket has a `name`, and an `owner` that identifies its client. The results of
+ * `kv.documents()` and `collection(key)` refer to their `bucket`, and the latter also has its `key`.
  */
 interface Handle {
   readonly bucket?: Handle;

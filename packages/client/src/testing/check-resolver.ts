@@ -1,6 +1,7 @@
 /**
- * Checks whether a resolver is safe: clients that see the same siblings in another order, in other groups or repeatedly
- * must get the same value. If not, it reports a counter-example.
+ * Tests an application's resolver, the function that merges siblings into one value. All clients must arrive at the
+ * same value, even if they see the siblings in another order, merge some of them first, or see one twice. If they would
+ * not, the test reports a counter-example.
  */
 import { inFull } from "#platform";
 import { ConflictError } from "../base/errors.js";
@@ -65,7 +66,8 @@ export async function checkResolver<T>(
 }
 
 /**
- * The first law of a safe resolver (such as commutativity) that fails for these three values, with its counter-example.
+ * Tests a resolver on three values, against laws such as commutativity. Returns an error with the first law that fails
+ * and a counter-example, or undefined if all hold.
  */
 function brokenLaw<T>(resolver: Resolver<T>, triple: readonly T[]): ResolverLawError | undefined {
   const siblings = triple.map((value, place) => siblingOf(value, place));
@@ -172,7 +174,10 @@ function breaksRepetition<T>(resolver: Resolver<T>, siblings: readonly Sibling<T
   return new ResolverLawError("idempotent", story);
 }
 
-/** A sibling with the same value and timestamp, written by another client. */
+/**
+ * Creates another sibling with the same value and timestamp, but a different dot, to test that a duplicate does not
+ * change a resolver's result. The index 7 is one that no other test sibling has.
+ */
 function twinOf<T>(sibling: Sibling<T>): Sibling<T> {
   return { ...siblingOf(sibling.value, 7), timestamp: sibling.timestamp };
 }

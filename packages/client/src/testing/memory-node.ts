@@ -46,15 +46,19 @@ const clockForTests: Clock = {
   },
 };
 
-/** Resolves when the node is ready. Closing the transport stops the node. */
+/**
+ * Starts a node in memory, for tests, and resolves with a transport to it once it is ready. Closing the transport stops
+ * the node.
+ */
 export async function startMemoryNode(clock = clockForTests): Promise<NodeTransport> {
   const { node, primitives, close } = await memoryNode(clock);
   return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
 }
 
 /**
- * The parts of a `FakeKvorum`. `transport` calls the node directly, with all permissions. Clients with a grant connect
- * through `dialer`, so that the node checks their requests.
+ * The in-memory node behind a `FakeKvorum`, the client for tests. `transport` calls the node directly, with all
+ * permissions. Clients with a grant connect through `dialer`, so that the node checks their requests. `grantKey` signs
+ * their grants.
  */
 export interface FakeParts {
   readonly transport: NodeTransport;

@@ -39,7 +39,8 @@ export class Declarations {
   constructor(readonly transport: Transport) {}
 
   /**
-   * Returns the shared `Declaration` for these options, or undefined if they declare no merge rule and no index.
+   * Returns the object that adds the merge rules and indexes in `options` to the bucket, or undefined if they have
+   * none. Equal options for a bucket get the same object, so that its settings are not checked again for each.
    * @throws ValidationError for an invalid rule or index.
    */
   of(bucket: string, options: BucketModel & Kind): Declaration | undefined {
@@ -115,8 +116,9 @@ export class Declaration extends BucketKinds {
   }
 
   /**
-   * Reads the bucket's settings, and adds the declared rules and indexes that are missing. One that an operator has
-   * removed since this object's first use is not added again, unless the whole bucket was deleted.
+   * Reads the bucket's settings, and adds the merge rules and indexes that the program has declared, if they are
+   * missing. One that an operator has removed since this object's first use is not added again, unless the whole bucket
+   * was deleted.
    * @throws KvorumError if what the call needs could not be added, or if the bucket defines the call's index
    * differently.
    */
@@ -127,8 +129,8 @@ export class Declaration extends BucketKinds {
   }
 
   /**
-   * Whether the settings that were last read contained a declared rule or index that this call needs. If so, a response
-   * that lacks it suggests that the bucket was deleted.
+   * Whether the bucket's settings, when they were last read, had a merge rule or index that the program has declared
+   * and that this call needs. If so, a response that lacks it suggests that the bucket was deleted.
    */
   expects(need: Need): boolean {
     return need !== "read" && namesIn(partsIn(this.model, this.#config, true), need).length > 0;
@@ -177,8 +179,8 @@ export class Declaration extends BucketKinds {
       if (!(error instanceof KvorumError)) throw error;
       const why = isForbidden(error) ? "the token lacks the configure permission" : error.message;
       error.message = `cannot add ${namesIn(missing).join(", ")} to the bucket ${bucket}: ${why}`;
-      // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
-      // settings may have taken effect.
+      // This error is passed on to the program's call. Its `effect` must describe that call, which has written nothing,
+      // even if the change of the settings may have taken effect.
       if (isPassing(error) || error.effect !== "none") throw Object.defineProperty(error, "effect", { value: "none" });
       // Remember the error only if the settings could be read (`config`). If the token may not read them, the client
       // cannot tell whether anything is missing, and must not fail calls for that.
@@ -190,8 +192,9 @@ export class Declaration extends BucketKinds {
     if (config !== undefined) this.see(config);
     if (!isFirst || config === undefined) return;
     if (refusal !== undefined) warn("KVORUM_NOT_AS_DECLARED", refusal.message);
-    // Warn of each declared rule that the bucket contradicts. Only writes fail for that, but reads are merged by the
-    // bucket's rule too, and a program that only reads would otherwise never learn of it.
+    // Warn of each merge rule that the program declares, but for which the bucket applies another. Writes that change
+    // such a path fail, but reads are silently merged by the bucket's rule. So a program that only reads would
+    // otherwise never learn of it.
     for (const { text } of this.disputes) warn("KVORUM_NOT_AS_DECLARED", text);
     for (const [path, rule] of refusal === undefined ? Object.entries(partsIn(model, config, false).merge) : []) {
       const declared = `the bucket ${bucket} is declared with the rule ${mergeRuleText(rule)} for ${path}`;
@@ -201,8 +204,8 @@ export class Declaration extends BucketKinds {
 }
 
 /**
- * Filters the declared rules and indexes. With `has`, it returns those whose path or name is in the bucket's `config`,
- * and otherwise those that are missing there.
+ * Filters the merge rules and indexes that a program has declared. If `has` is true, it returns those whose path or
+ * name is in the bucket's settings (`config`), and otherwise those that are missing there.
  */
 function partsIn({ merge, indexes }: Model, config: BucketConfig | undefined, has: boolean): Model {
   const some = <V>(declared: Readonly<Record<string, V>>, its: object = {}): Record<string, V> =>

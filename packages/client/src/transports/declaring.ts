@@ -26,9 +26,9 @@ import { PreparingTransport } from "./preparing.js";
 import type { FindPage, FindQuery, Transport } from "../port/transport.js";
 
 /**
- * If the merge rules of a deleted bucket could not be added again, as during a network partition, the client makes no
- * new attempt for this long, so that not every write waits for one to fail. Writes continue without the rules
- * meanwhile.
+ * When a bucket is deleted and then written again, the client adds the merge rules that the program has declared once
+ * more. If that fails, as during a network partition, it makes no new attempt for this long, so that not every write
+ * waits for one to fail. Writes continue without the rules meanwhile.
  */
 const RESTORE_PAUSE_MS = 30_000;
 
@@ -71,9 +71,9 @@ export class DeclaringTransport extends PreparingTransport {
    */
   async #putUnlessDisputed(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { document, patch, touch, contentType, signal, sloppy } = options;
-    // Three kinds of write cannot be merged in a way that the program does not expect, and so are sent without a check:
-    // one that stores the same value again (`touch`), one without a value, and one that resolves a conflict, where a
-    // person chooses a value that they have seen.
+    // Three kinds of write are sent without a check, because another merge rule cannot distort them. One stores the
+    // same value again (`touch`). One has no bytes, such as a document's update that has changed nothing. And one
+    // resolves a conflict, where a person chooses a value that they have seen.
     if (touch !== undefined || value.length === 0 || document?.action === "decide")
       return this.inner.put(bucket, key, value, options);
     const deadline = this.deadlineOf(options);
@@ -137,9 +137,10 @@ export class DeclaringTransport extends PreparingTransport {
   }
 
   /**
-   * Adds the declared rules and indexes again, after a response has suggested that the bucket was deleted. Resolves
-   * with whether the bucket now has what the call needs. It resolves with false without a request if the bucket never
-   * had that, or during the pause after a failed attempt.
+   * Adds the merge rules and indexes that the program has declared to the bucket again, after a response has suggested
+   * that the bucket was deleted. Resolves with whether the bucket now has those that the call needs (`need`). It
+   * resolves with false without a request if the settings that were last read had none of them either, or for
+   * `RESTORE_PAUSE_MS` after an attempt for a write has failed.
    */
   async #restore(need: Need, options: CallOptions): Promise<boolean> {
     const { declaration } = this;
@@ -165,8 +166,9 @@ function jsonIn(bytes: Uint8Array | undefined): Json | undefined {
 }
 
 /**
- * Applies the patch in `bytes` to `value`. If the patch is invalid or does not fit, this returns `value` unchanged, so
- * that the write is sent, and the member reports what is wrong.
+ * Predicts the result of the patch in `bytes` on `value`, so that the caller can see which paths it changes. If the
+ * patch is invalid or does not fit, this returns `value` unchanged. The caller then finds no change to refuse and sends
+ * the write, and the member reports what is wrong.
  */
 function patched(value: Json | undefined, type: PatchType, bytes: Uint8Array): Json | undefined {
   const parsed = parsePatch(type, textOf(bytes));

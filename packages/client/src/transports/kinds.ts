@@ -39,8 +39,8 @@ export abstract class BucketKinds {
   /** The pending request for each bucket's settings, which concurrent calls share. */
   readonly #asking = new Map<string, Asking>();
   /**
-   * The buckets that this client has at some time found to be of the kind that the program has asked for. If such a
-   * bucket later turns out to be of another kind, it was probably deleted.
+   * The buckets that this client has used before, after checking or setting their kind as far as its token allows. If
+   * such a bucket later turns out to be of another kind, it was probably deleted.
    */
   protected readonly used = new Set<string>();
 
@@ -49,9 +49,9 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Gives the bucket the kind that the program has asked for, such as ordered, but only if this client has not used the
-   * bucket before. So unlike {@link ensure}, it does not recreate a deleted bucket, as long as that is listed in
-   * `used`.
+   * Gives the bucket the kind that the program has asked for, such as ordered, unless this client has used the bucket
+   * before (`used`). Reads call this instead of {@link ensure}, so that they do not recreate a bucket that someone has
+   * deleted since.
    */
   async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
@@ -59,9 +59,9 @@ export abstract class BucketKinds {
 
   /**
    * Runs `work` once the bucket is of the kind that the program has asked for, such as strongly consistent. If that was
-   * only known from the cache, and `work` fails with `kind-fixed`, the bucket has probably been deleted. It is then
-   * created again, and `work` is repeated once. `isOrdered` says whether a bucket that this call creates should be
-   * ordered.
+   * only known from the cache, and a member rejects `work` because the bucket is of another kind, the bucket has
+   * probably been deleted. It is then created again, and `work` is repeated once. `isOrdered` says whether a bucket
+   * that this call creates should be ordered.
    */
   using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);

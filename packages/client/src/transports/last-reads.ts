@@ -1,7 +1,7 @@
 /**
  * A lossy set of the keys that a program has recently read, by which the client warns of a put that follows a read
  * without passing its context. Every read adds to it, so it must be very cheap: each key is hashed to one of a fixed
- * number of slots, and overwrites whatever key was there.
+ * number of slots, and overwrites whatever key was there. A key that is lost in this way costs only a missed warning.
  */
 import { nameOf, type Key } from "../base/key.js";
 
@@ -18,7 +18,7 @@ export class LastReads {
     this.#keys[place] = key;
   }
 
-  /** Removes a key from the set, and returns whether it was in it. */
+  /** Removes a key from the recently read ones, because it is being written. Returns whether it was among them. */
   delete(bucket: string, named: Key): boolean {
     const key = textOf(named);
     const place = placeOf(key);

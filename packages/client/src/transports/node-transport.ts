@@ -94,7 +94,7 @@ export type EmbeddedApi = Pick<
 export interface NodeTransportOptions {
   readonly api: EmbeddedApi;
   readonly primitives: Primitives;
-  /** Timeout of calls that set none. */
+  /** The timeout for calls that do not set their own. */
   readonly timeoutMs: number;
   /** The node's limit for the size of a value, if it differs from the default. */
   readonly valueBytesMax?: number;

@@ -1,6 +1,6 @@
 /**
- * Implements the option `ordered` of eventually consistent buckets: the first request for a bucket waits until the
- * bucket has been made ordered (I992).
+ * Implements the option `ordered` of eventually consistent buckets, with which a key can have many items, sorted by
+ * their sort keys. The first request for a bucket waits until that has been turned on in its settings (I992).
  */
 import { bucketCommand } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -39,8 +39,8 @@ export class OrderedKinds extends BucketKinds {
       if (config?.ordered !== true) await this.transport.setBucketConfig(bucket, { ordered: true }, each());
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
-      // settings may have taken effect.
+      // This error is passed on to the program's call, which has not been sent yet. So its `effect` must say that
+      // nothing was written, even if the change of the settings may have taken effect.
       if (!isForbidden(error) && !isOtherKind(error)) throw Object.defineProperty(error, "effect", { value: "none" });
       const why = isForbidden(error)
         ? `the token lacks the configure permission; an operator can run ${bucketCommand(bucket, "--ordered")}`

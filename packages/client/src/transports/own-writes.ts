@@ -16,17 +16,17 @@ import type { Transport } from "../port/transport.js";
 interface OwnWrite {
   readonly context: Uint8Array;
   /**
-   * The write's sequence number among all writes of this client, in the order in which they began. It tells which of
-   * two overlapping writes of a key is the later one, whose context is kept.
+   * The write's sequence number, which rises in the order in which this client began its writes. It tells which of two
+   * overlapping writes of a key is the later one, whose context is kept.
    */
   readonly place: number;
 }
 
 /**
- * Sent in the put option `own`, in place of the context of this client's previous write of the key, if the client
- * remembers no such write. The coordinator can then still recognize and replace this client's earlier writes by their
- * operation IDs, but only those that it has stored itself. A remembered context also covers the others, such as a write
- * that another member coordinated while this one was down.
+ * A put without a context replaces this client's own earlier writes of the key. For that, it sends the context of the
+ * latest one in the option `own`, or this empty one if the client remembers none. The coordinator then replaces only
+ * the earlier writes that it has stored itself, which it recognizes by their operation IDs. A remembered context also
+ * covers those that the coordinator has missed, for example while it was down.
  */
 const NO_CONTEXT = new Uint8Array(0);
 

@@ -20,9 +20,9 @@ import type { Transport } from "../port/transport.js";
  */
 const FIRST_READS = 2;
 /**
- * Until one read of a bulk call has succeeded, each read that fails with a temporary error multiplies the number of
- * parallel reads by this, up to the limit for bulk calls. During an outage no read succeeds, so the number would
- * otherwise stay at `FIRST_READS`, and a long list would take one timeout for every two keys.
+ * A bulk call such as `getMany` starts with only `FIRST_READS` parallel reads. Until one has succeeded, each read that
+ * fails with a temporary error multiplies that number by this, up to the limit for bulk calls. Otherwise, during an
+ * outage, a long list of keys would wait through one timeout for every two keys.
  */
 const OUTAGE_GROWTH = 4;
 /**
@@ -35,7 +35,7 @@ const READ_MARGIN = 2;
 export class PacedTransport extends TransportAround {
   readonly #window: WriteWindow;
   readonly #bulk: Bulk = { hasBegun: false, running: 0 };
-  /** The number of reads that have succeeded. */
+  /** The number of reads that have succeeded. With `#readBytes`, it gives the mean size of a response. */
   #reads = 0;
   #readBytes = 0;
   #firstReads = FIRST_READS;

@@ -29,7 +29,7 @@ const TRIES_MAX = 8;
 const PAUSE_MS = 50;
 const BATCHES_IN_FLIGHT_MAX = 24;
 /**
- * The most batches that are in flight to one member. Further ones wait in the client, where they cost less than in the
+ * The most batches that are in flight to one member. Further ones wait in the client, so that they do not use up the
  * member's memory.
  */
 const BATCHES_AT_MEMBER_MAX = 4;

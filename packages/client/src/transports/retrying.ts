@@ -46,9 +46,9 @@ const LEFT_MIN_MS = 5;
  */
 const ATTEMPT_MIN_MS = 1_000;
 /**
- * The longest timeout for the first attempt of an update's read, after which the client retries, usually at another
- * owner. It is longer than `ATTEMPT_MIN_MS`, because the member may queue the read behind other clients' updates of the
- * key.
+ * The longest timeout for the first attempt of the read that begins a read-modify-write update. After that the client
+ * retries, usually at another owner. It is longer than `ATTEMPT_MIN_MS`, because the member may queue the read behind
+ * other clients' updates of the key.
  */
 const TURN_WAIT_MS = 1_500;
 
@@ -71,9 +71,9 @@ interface CallTime {
    */
   readonly isDefault: boolean;
   /**
-   * By how many milliseconds the client's default timeout exceeds its usual value, to allow for a connection with high
-   * latency. This part is left out when the call's time is divided among its attempts, because the connection adds the
-   * latency to each attempt itself.
+   * The allowance for network latency, in milliseconds, by which the client's default timeout exceeds the standard 5
+   * seconds. It is left out when the call's time is divided among its attempts, because the connection adds the latency
+   * to each attempt itself.
    */
   readonly grownMs: number;
   readonly window: CallWindow;
@@ -91,7 +91,7 @@ export class RetryingTransport extends TransportAround {
 
   constructor(
     inner: Transport,
-    /** Timeout of calls that set none. */
+    /** The timeout for calls that do not set their own. Without it, they get the `defaultTimeoutMs` of `inner`. */
     readonly timeoutMs?: number,
   ) {
     super(inner);
@@ -164,7 +164,10 @@ export class RetryingTransport extends TransportAround {
     return this.#run("write", options, (each) => this.inner.deleteBucket(bucket, each));
   }
 
-  /** Runs `run`, which must only read, with the same retries and timeouts as the other reads. */
+  /**
+   * Runs `run`, which must only read, with the same retries and timeouts as the other reads. `kvorum export` uses this
+   * for a list request that is not a method of `Transport`.
+   */
   reading<T>(run: (options: CallOptions) => Promise<T>, options: CallOptions = {}): Promise<T> {
     return this.#run("read", options, run);
   }
@@ -242,10 +245,11 @@ export class RetryingTransport extends TransportAround {
       // so under contention it can time out at any step, and its error would wrongly suggest that the keys' owners are
       // unavailable.
       if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
-      // While the program makes calls faster than the cluster responds (a flood), a retry would take the place of a
-      // fresh call. So retry only if giving up would waste work: if the request continues a call or is part of a bulk
-      // call, or is a write that may have taken effect. Such a write gives up too while hundreds of them delay each
-      // other, because their retries would keep the cluster busy until all have timed out.
+      // While the program makes calls faster than the cluster responds (`isFlooded`), a retry would take the place of a
+      // fresh call, so give up. A write that may have taken effect is still retried, unless far too many requests are
+      // in flight (`isCongested`), when such retries would keep the cluster busy until all have timed out. A request
+      // that continues a call or is part of a bulk call is exempt from both, because giving up would waste earlier
+      // work.
       const isPartOfMore = options.isNextStep === true || options.bulk !== undefined;
       const givesWay = mayHaveArrived ? call.window.isCongested : call.window.isFlooded;
       if (givesWay && !isPartOfMore) throw said(error, mayHaveArrived, call);
@@ -259,9 +263,10 @@ export class RetryingTransport extends TransportAround {
         // Give up if the call is far past its timeout. The machine may have been suspended during the pause, perhaps
         // for longer than the cluster keeps the write's deduplication record. A retry could then apply the write twice.
         if (spentMs > call.timeoutMs + PAUSE_MAX_MS) throw error;
-        // `ageMs` tells the coordinator how long ago the write's first attempt began, so that the loss of older
-        // deduplication records need not fail the retry of a strongly consistent write. The age is known only if this
-        // call has made the first attempt. A caller's own idempotency key may have been used at any earlier time.
+        // `ageMs` is the time since the write's first attempt began. If a strongly consistent key has lost some old
+        // deduplication records, the member can tell from it that they predate this write, and need not fail the retry.
+        // The age is known only if this call has made the first attempt. A caller's own idempotency key may have been
+        // used at any earlier time.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
@@ -283,8 +288,9 @@ function limitMs({ isDefault }: CallTime, leftMs: number): number {
 
 /**
  * Returns the timeout for one attempt: half of the time that is left, but at least `ATTEMPT_MIN_MS` if that much is
- * left. The other half remains for retries, in case the member does not respond. The allowance for network latency
- * (`grownMs`) is left out first, because the connection adds the latency to each attempt itself.
+ * left. The other half remains for retries, in case the member does not respond. Before halving, the allowance for
+ * network latency (`grownMs`) is subtracted, because the connection adds the latency to each attempt itself. The
+ * subtraction stops at the standard timeout (`requestTimeoutMs`).
  */
 function attemptMs({ grownMs }: CallTime, leftMs: number): number {
   const ownMs = Math.max(leftMs - grownMs, Math.min(leftMs, sharedLimits.requestTimeoutMs));
@@ -292,9 +298,9 @@ function attemptMs({ grownMs }: CallTime, leftMs: number): number {
 }
 
 /**
- * Shortens the timeout of a first attempt, for the read of an update and for requests on strongly consistent keys. All
- * such requests for a key go to the same owner. If a network partition cuts that owner off or its disk hangs, the
- * client should try the next owner within two seconds.
+ * Shortens the timeout of a first attempt, for the read that begins a read-modify-write update (it has `lostForMs`) and
+ * for requests on strongly consistent keys. All such requests for a key go to the same owner. If a network partition
+ * cuts that owner off or its disk hangs, the short timeout lets the client soon try the next owner.
  */
 function firstAttemptMs({ consistent, lostForMs }: Asked, usualMs: number): number {
   if (lostForMs !== undefined) return Math.min(usualMs, TURN_WAIT_MS);
@@ -302,8 +308,9 @@ function firstAttemptMs({ consistent, lostForMs }: Asked, usualMs: number): numb
 }
 
 /**
- * Returns the milliseconds to wait after this failed attempt: an exponential backoff, or longer if an overloaded node
- * asks for that. It is randomized, so that clients that failed at the same time do not retry at the same time.
+ * Returns the milliseconds to wait after this failed attempt. It takes an exponential backoff, or the pause that an
+ * overloaded node has asked for if that is longer, and returns a random 50 to 100% of that. So clients that failed at
+ * the same time do not retry at the same time.
  */
 function pauseAfter(error: KvorumError, attempt: number): number {
   const growing = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** (attempt - 1));

@@ -51,8 +51,9 @@ export class RuleWarningsTransport extends TransportAround {
   #wrote(bucket: string, sent: Uint8Array, options: PutOptions, done: WriteResult): void {
     const { document, patch, rules, contentType = "" } = options;
     const known = done.after?.merging ?? this.#settings.get(bucket);
-    // If the bucket's settings are not known, do not check the resolver's rules on their own. They may depend on a rule
-    // of the bucket that says which field identifies the elements of a list.
+    // `rules` are the merge rules of the program's resolver. Do not check the value against them alone if the bucket's
+    // settings are unknown. They may depend on a rule of the bucket that says which field identifies the elements of a
+    // list, so the warning could be wrong.
     if (known === undefined || (known.merge ?? rules) === undefined) return;
     const settings = rules === undefined ? known : { ...known, merge: joinedRules(known.merge ?? NO_RULES, rules) };
     const warnings = this.#check.warnings(bucket, settings, () => {

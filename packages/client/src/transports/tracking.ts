@@ -1,6 +1,7 @@
 /**
- * A transport that tells a live query which reads its function makes, so that the client can warn of reads that the
- * query does not watch (base/waits/read-tracking.ts).
+ * A live query runs a program's function again whenever the keys that it watches change. This transport tells the query
+ * which reads that function makes, so that the client can warn of reads of other keys, whose changes the query would
+ * miss (base/waits/read-tracking.ts).
  */
 import { isWrite, type KeyPage, type Operation, type Transacted } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
@@ -12,9 +13,9 @@ import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } 
 
 export class TrackingTransport extends TransportAround {
   /**
-   * Reads a key, and if a live query's function is running, reports the read to that query, which warns if it does not
-   * watch the key. The read that begins an update (it has `lostForMs`) is not reported. It may be shared with updates
-   * from other code, so it cannot be attributed to the live query.
+   * Reads a key. A live query runs a program's function again when the keys that it watches change. If such a function
+   * makes this read, it is reported to the query, which warns if it does not watch the key. The read that begins an
+   * update (it has `lostForMs`) is not reported, because updates from other code may share it.
    */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);

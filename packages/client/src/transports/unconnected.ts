@@ -9,7 +9,9 @@ import type { CallOptions, TransactOptions } from "../port/request-options.js";
 import { PreparingTransport } from "./preparing.js";
 
 export class UnconnectedTransport extends PreparingTransport {
-  /** The pending request for the ring, which all waiting calls share. */
+  /**
+   * The pending request for the ring, if the client has none yet. All calls that wait for the ring share this request.
+   */
   #asking: Promise<void> | undefined;
 
   constructor(override readonly inner: RawClient) {

@@ -22,8 +22,8 @@ import {
 
 export interface Default {
   /**
-   * The default's path in the stored value. It can differ from `shownAt`, its path in the schema's output, because a
-   * schema may sort a list.
+   * The path in the stored value at which this default of the schema belongs. It can differ from `shownAt`, its path in
+   * the schema's output, because a schema may sort a list.
    */
   readonly at: Path;
   readonly shownAt: Path;
@@ -35,7 +35,8 @@ export type Pointer = readonly string[];
 
 /**
  * As many wildcard segments (`*`) as JSON values may have levels. If they are appended to the segments of a JSON
- * Pointer, it matches every path below the original one.
+ * Pointer, it matches every path below the original one. Callers use this to fill in all of a schema's defaults below a
+ * path, and not only those that a merge rule or an index needs.
  */
 export const ALL_BELOW: Pointer = /* @__PURE__ */ Array<string>(sharedLimits.jsonDepthMax).fill("*");
 
@@ -65,8 +66,8 @@ function isData(value: unknown): boolean {
 /**
  * Whether one of `pointers` refers to the path `at` of `stored`, or to something inside the value at that path. The
  * pointers come from merge rules, indexes or a patch. Their segments may be `*`, or select a list element by a field,
- * as in `sku=pen`. Callers use this to find the schema's defaults that the nodes would need, and cannot compute
- * themselves.
+ * as in `sku=pen`. Callers use this to find the schema's defaults that must be stored, because the nodes apply those
+ * rules, indexes and patches without running the program's schema.
  */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {
@@ -78,7 +79,8 @@ export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[])
 }
 
 /**
- * Resolves the pointer of a patch to a path in `whole`. A segment such as `sku=pen` becomes the index of that element.
+ * Converts the segments of a patch's JSON Pointer (`names`) into a path of field names and list indexes in `whole`. In
+ * a list, a segment such as `sku=pen` becomes the index of the first element whose `sku` is `pen`, or -1 if none is.
  */
 export function placeOf(whole: unknown, names: Pointer): Path {
   let part = whole;
@@ -97,13 +99,14 @@ function hasId(element: unknown, name: string): boolean {
 }
 
 /**
- * `defaults` are the fields that a schema adds when `stored` is read, and `result` is what a write stores after editing
- * that value. This selects the defaults whose paths have a value in `result`. The caller adds them to the old value
- * from which the write's change record is computed, so that they do not count as changes by the writer.
+ * Selects the schema defaults that a write stores along with its edit. `defaults` are the fields that the schema adds
+ * when `stored` is read, and `result` is the value that the write stores. A default is selected if `result` has a value
+ * at its path. The caller adds those to the old value from which it computes the write's change record, so that they do
+ * not count as changes by the writer.
  *
  * The default of a list element that the edit has removed is selected too, if a remaining element keeps its default for
- * the same field. The reason is that a concurrent writer stores the removed element with that default. If this writer's
- * change record had the element without the default, the merge would not recognize which element was removed.
+ * the same field. A concurrent writer stores the removed element with that default. If this writer's change record had
+ * the element without it, the merge would not recognize which element was removed.
  */
 export function keptIn(result: unknown, stored: unknown, defaults: readonly Default[]): Default[] {
   const known = new Map<unknown, Map<number | undefined, unknown>>();

@@ -118,10 +118,10 @@ function without(hidden: string, stored: unknown, shown: unknown): unknown {
 }
 
 /**
- * Whether an attempted change of the stored value leaves the rest of the schema's output as it was. `read` is the
- * output after that change, and must have the same value as the earlier output `old` wherever `old` and `next` agree.
- * `next` is the program's edited value, or a second output for the unchanged one. The parts in which those two differ,
- * such as the program's changes or a schema's random defaults, are ignored.
+ * Whether a trial change of the stored value has no side effects on the schema's output. `old` is the output before
+ * that change, and `read` the one after it. They must be equal wherever `old` equals `next`, and may differ elsewhere.
+ * `next` is either the program's edited value, so that its own edits are ignored, or a second output for the unchanged
+ * value, so that the schema's random defaults are ignored.
  */
 function keepsRest(old: unknown, next: unknown, read: unknown): boolean {
   if (same(old, next)) return same(next, read);

@@ -6,8 +6,8 @@ import { hasFields, member, namesIn, printOf } from "./trees.js";
 
 type List = readonly unknown[];
 /**
- * For each element of a list, its index in the earlier list, or undefined if no match was found there, as for a new
- * element.
+ * For each element of a list, the index of the element of an earlier list that it was made from. It is undefined if no
+ * match was found, as for a new element. A caller may also set -1, for an element that is known to have none.
  */
 export type Places = (number | undefined)[];
 
@@ -26,8 +26,8 @@ export function identityOf(element: unknown): string | undefined {
 
 /**
  * For each element of a schema's `output`, finds its index in the `input`. A schema may sort and filter a list, so
- * elements are matched by the fields that it has not converted. An element without a match gets undefined, except in
- * lists of equal length, whose elements are then all matched by position.
+ * elements are matched by the fields that it has not converted. An element without a match gets undefined. But if that
+ * happens in two lists of equal length, all elements are matched by position instead.
  */
 export function placesInInput(input: List, output: List): Places {
   type Column = (element: unknown) => unknown;
@@ -48,9 +48,10 @@ export function placesInInput(input: List, output: List): Places {
 }
 
 /**
- * For each element of the edited list `news`, finds its index in the earlier list `olds`. The result is `places`, with
- * its undefined entries filled in where a match is found. The caller may have set some entries already: to an index, or
- * to -1 for an element that is known not to come from `olds`.
+ * For each element of the edited list `news`, finds its index in the earlier list `olds`, so that an element which was
+ * moved or edited keeps what belongs to it, such as stored fields that a schema hides. The result is `places`, with its
+ * undefined entries filled in where a match is found. The caller may have set some entries already: to an index, or to
+ * -1 for an element that is known not to come from `olds`.
  */
 export function placesBeforeEdit(olds: List, news: List, places: Places): Places {
   if (!places.includes(undefined)) return places;
@@ -140,9 +141,8 @@ class ListEdit {
       for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
       while (at < places.length && places[at] === undefined) news.push(at++);
       // `olds` and `news` are the unmatched elements after the same neighbor. If there are equally many, they were
-      // probably edited in place, so require more similarity before matching two of them regardless of their position:
-      // a quarter of the old element's weighted fields must be equal. In a small element one equal string reaches that,
-      // but an equal boolean or number alone usually does not.
+      // probably edited in place, so let similarity override their positions only if two share at least a quarter of
+      // the old element's fields. Fields are weighted for that: a string counts more than a number or a boolean.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
       const left = olds.filter((old) => !this.#taken.has(old));
       const open = news.filter((each) => places[each] === undefined);

@@ -1,13 +1,18 @@
 /**
- * Decides whether to store the schema's input or its output for the parts that a program has set. Normally the output
- * is stored: trimmed, with defaults, and without unknown fields. The input is stored where the next read would convert
- * the output a second time.
+ * Decides what a write stores in a bucket with a schema, such as one from zod: the value as the program has set it (the
+ * schema's input), or as the schema has converted it (its output). Normally the output is stored: trimmed, with
+ * defaults, and without unknown fields. But every read runs the schema again, so the input is stored at the paths where
+ * that would change the output, as a transform that doubles a number would.
  */
 import { placesInInput } from "./elements.js";
 import { tried, waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, isList, isObject, member, namesIn, printOf, same } from "./trees.js";
 
-/** A schema's validation (`check`) together with the codec's encoding. Each function throws if it rejects the value. */
+/**
+ * The steps that a value goes through in a bucket with a schema. A write uses them to try out a value before storing
+ * it. `check` runs the schema and returns its output, and `encode` converts a value to bytes. Each function throws if
+ * it rejects the value.
+ */
 export interface Form {
   readonly check: (input: unknown) => unknown;
   readonly encode: (stored: unknown) => Uint8Array;
@@ -27,9 +32,9 @@ export interface Checked {
   readonly input: unknown;
   readonly output: unknown;
   /**
-   * For each object in `input` that the program has changed, the fields that the write must keep although the schema
-   * drops them from its output. The program has never seen them, and another program may need them. Each field name
-   * maps to the field's values in the stored versions.
+   * The stored fields that the schema drops from its output, by the object of `input` that they belong to. The write
+   * must keep them in each object that the program has changed: the program has never seen them, and another program
+   * may need them. Each field name maps to the field's values in the stored versions.
    */
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
@@ -73,13 +78,13 @@ function isPlain(value: unknown): boolean {
 }
 
 /**
- * Builds a candidate for the value that a write through a schema stores. A later read runs the schema on the stored
+ * Builds one guess at the value that a write through a schema should store. A later read runs the schema on the stored
  * value, and should get `output`, which is the schema's output for the write's `input`. `reads` are what such a read
- * would get for each earlier candidate, or `REFUSED` if it would fail.
+ * would get for each earlier guess, or `REFUSED` if it would fail.
  *
- * At each path, the candidate takes `output` if all `reads` equal `output` there, and otherwise `input`. After a
- * `REFUSED`, it takes `input` wherever both have a value. It also takes `input` wherever `output` equals the program's
- * value `next`.
+ * At each path, the guess takes `output` if all `reads` equal `output` there. Otherwise the schema would convert that
+ * part again, so it takes `input`. After a `REFUSED`, it takes `input` wherever both have a value. It also takes
+ * `input` wherever `output` equals the program's value `next`.
  */
 function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown[]): unknown {
   if (same(next, output) || (input === undefined && next !== undefined)) return input;
