@@ -163,11 +163,13 @@ describe.each(["merge", "document"])("I636: many items with siblings=%s", (form)
 
   test("a watch waits for a busy worker, and misses nothing", async () => {
     const { body } = await fetch(`${url}/v1/watch/w-${form}?siblings=${form}`);
+    // The body is locked at once, because Node.js cancels an unlocked body when it collects the response as garbage.
+    const chunks = body!.pipeThrough(new TextDecoderStream());
     workerFaults.push({ ok: false, failure: NOT_COMPUTED });
     await fork(`w-${form}/large`, LARGE);
     await fork(`w-${form}/k`, ...TODO);
     let text = "";
-    for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
+    for await (const chunk of chunks) {
       text += chunk;
       if (text.includes(`"merged":${LARGE}`) && text.includes("candidates") && text.endsWith("\n\n")) break;
     }
