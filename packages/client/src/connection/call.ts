@@ -11,7 +11,7 @@ import {
   NEEDS_UPGRADE,
 } from "@kvorum/core/client";
 import { ClosedError, errorOf, KvorumError, OverloadedError, TimeoutError, ValidationError } from "../base/errors.js";
-import { isHedgeable, isLongPoll, mayWrite } from "./may-write.js";
+import { changesBucket, isHedgeable, isLongPoll, mayWrite } from "./may-write.js";
 import { isPassing } from "../base/retryable.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -77,6 +77,12 @@ export class Call<T> implements Waiter {
    * and a write that fails has the effect `unknown`.
    */
   #mayHaveArrived = false;
+  /**
+   * Whether this is a change of a bucket that was repeated at its member after `send-again`. That member may make the
+   * change at any time until the deadline. If the call succeeded elsewhere before then, the member could still undo the
+   * program's next change, so the call waits for its response or for the deadline (I1141).
+   */
+  #isBoundToMember = false;
   /**
    * Why the call's attempts have failed, for its final error. It is created at the first failure, because most calls
    * have none.
@@ -178,10 +184,12 @@ export class Call<T> implements Waiter {
    * again: the batch then fails, and its puts are retried one by one.
    */
   get isMovable(): boolean {
-    return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
+    if (this.#mayHaveArrived || this.#isBoundToMember) return false;
+    return this.asked.question.isRepeatable || this.#message.kind === "client-puts";
   }
 
   answered(message: Message): void {
+    this.#isBoundToMember = false;
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
     // If a request for a document was slow and needed fallbacks, a network partition has probably just cut off the
@@ -201,7 +209,11 @@ export class Call<T> implements Waiter {
   lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void {
     this.#failures.lost(reason, isForeign, refusal);
     this.dispatcher.doubtRing();
-    this.#askElsewhere(reason, sent, () => this.#unreachable());
+    const askElsewhere = (): void => this.#askElsewhere(reason, sent, () => this.#unreachable());
+    const mustWait = this.#isBoundToMember && sent && !this.#settled && !this.dispatcher.closed;
+    this.#isBoundToMember = false;
+    if (mustWait) this.dispatcher.after(this.expiresAtMs - this.dispatcher.nowMs(), askElsewhere);
+    else askElsewhere();
   }
 
   /**
@@ -232,8 +244,7 @@ export class Call<T> implements Waiter {
    * unless it has already made it (I1140).
    */
   abort(reason: unknown): void {
-    const { kind } = this.#message;
-    const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
+    const isChange = !this.#settled && changesBucket(this.#message);
     // If the client uses a grant, tell the member that the watch has ended. The signal for that is a copy of the
     // watch's message without a request ID, which is how `tell` sends it. Otherwise the watch would count towards the
     // user's limit of watches until its long poll times out (I1268).
@@ -310,7 +321,8 @@ export class Call<T> implements Waiter {
     this.#deadlineMs = Math.min(this.sentMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
     const leftMs = this.#deadlineMs - this.sentMs;
     const isSent = leftMs > 0 && this.#member?.request(this.#message, leftMs, this, this.asked.isUrgent) === "taken";
-    if (!isSent) this.resume();
+    if (isSent) this.#isBoundToMember = changesBucket(this.#message);
+    else this.resume();
   }
 
   #failed(failure: Failure): void {

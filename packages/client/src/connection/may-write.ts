@@ -15,13 +15,11 @@ export type RequestKind =
 export function mayWrite(request: RequestKind): boolean {
   if (request.kind === "transact") return request.operations.some(isWrite);
   const { kind } = request;
-  return (
-    kind === "put" ||
-    kind === "client-puts" ||
-    kind === "client-set-bucket" ||
-    kind === "client-delete-bucket" ||
-    kind === "delete-subscription"
-  );
+  return kind === "put" || kind === "client-puts" || kind === "delete-subscription" || changesBucket(request);
+}
+
+export function changesBucket({ kind }: RequestKind): boolean {
+  return kind === "client-set-bucket" || kind === "client-delete-bucket";
 }
 
 /**

@@ -347,9 +347,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Changes a bucket's settings. The request may be retried at other members while the call lasts. An attempt that was
-   * delayed cannot undo a later change, because a member drops it once the client has disconnected or its timeout has
-   * passed (I1140).
+   * Changes a bucket's settings. An attempt that was delayed cannot undo a later change: a member drops it once its
+   * timeout has passed (I1140), and until then the request goes to no other member (I1141).
    */
   async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketEditProblem(change);

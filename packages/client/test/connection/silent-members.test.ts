@@ -113,3 +113,30 @@ test("a document waits for a busy owner, and does not return to one that is cut 
   }
   await called;
 });
+
+const SEND_AGAIN = { kind: "send-again", atMs: 1, deletionsHeard: 0 } as const;
+
+test.each([
+  ["falls silent", (node: FakeNode) => void (node.status = undefined)],
+  ["loses its connection", (node: FakeNode) => node.cut()],
+])("I1141: a bucket's deletion goes to no other member while one that %s may still make it", async (_, fault) => {
+  const { clock, nodes, inbox, raw } = await members(2);
+  const outcome = raw.deleteBucket("b", { timeoutMs: 3_000 }).catch((error: unknown) => error);
+  (await inbox.take("client-delete-bucket")).reply(SEND_AGAIN);
+  const { node } = await inbox.take("client-delete-bucket");
+  const other = nodes.find((each) => each !== node)!;
+  other.behaviour = ({ fail }) => fail({ code: "exists" });
+  const startMs = clock.monotonicMs();
+  let endMs: number | undefined;
+  void outcome.then(() => (endMs = clock.monotonicMs()));
+  fault(node);
+  await vi.waitFor(
+    () => {
+      clock.advance(100);
+      expect(endMs).toBeDefined();
+    },
+    { interval: 5, timeout: 60_000 },
+  );
+  expect(await outcome).toMatchObject({ effect: "unknown", code: expect.stringMatching(/timeout|unreachable/) });
+  expect(endMs! - startMs).toBeGreaterThanOrEqual(3_000);
+});

@@ -4,16 +4,10 @@ import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runAdministration } from "../../src/administration/run.js";
 
-it.each([1, 2, 4])("seed %i ends with what the last calls have said", async (seed) => {
+it.each([1, 2, 3, 4])("seed %i ends with what the last calls have said", async (seed) => {
   const { violations, acknowledged, faults } = await runAdministration(seed, { primitives });
   expect(violations).toEqual([]);
   expect([acknowledged > 200, faults["pause"]]).toEqual([true, expect.any(Number)]);
-});
-
-// An open fault, which SPEC.md lists among its gaps. Seed 3 belongs in the test above once it is fixed.
-it("known gap: in seed 3, a bucket's TTL outlives the deletion that followed it", async () => {
-  const { violations } = await runAdministration(3, { primitives });
-  expect(violations.map(({ what }) => what)).toEqual(Array(3).fill(expect.stringContaining("last TTL was undefined")));
 });
 
 it("a seed gives the same run each time", async () => {
