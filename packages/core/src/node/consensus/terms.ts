@@ -15,6 +15,7 @@ import type { Placement } from "../../ring/placement.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placement/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { VotingRights } from "./api.js";
 import { VoteCount } from "./vote-count.js";
@@ -33,6 +34,7 @@ export interface TermsOptions {
   readonly votingRights: VotingRights;
   readonly proposers: KnownProposers;
   readonly owners: Owners;
+  readonly slowMembers: Pick<SlowMembers, "isSlow" | "whenBehind">;
   readonly pace: Pace;
   readonly stats: ConsensusStats;
   readonly boot: { readonly isFirst: boolean };
@@ -226,9 +228,11 @@ export class Terms {
   }
 
   #voteCount(tenure: Tenure, { reads }: Placement, isTakeover: boolean, done: Waiter): void {
-    const { environment, owners, stats } = this.#options;
+    const { environment, owners, slowMembers, stats } = this.#options;
     const { partition, term, electorate } = tenure;
+    const waits: Cancel[] = [];
     const voteCount = new VoteCount([electorate.readers], ({ isWon, outrankedBy }) => {
+      for (const cancel of waits) cancel();
       if (!isWon) {
         this.end(tenure, outrankedBy);
         return done(voteCount.retryReason);
@@ -239,6 +243,16 @@ export class Terms {
       done(tenure);
     });
     voteCount.onAgreed = (member) => tenure.promised.add(member);
+    // Two owners that ask for the same term refuse each other, and the third decides between them. If that one is slow,
+    // they stop waiting for it: either can win a higher term with the other's promise.
+    voteCount.onOutranked = () => {
+      for (const member of electorate.readers) {
+        if (member === environment.self || !voteCount.awaits(member)) continue;
+        const giveUp = (): void => voteCount.hear(member, SILENT);
+        if (slowMembers.isSlow(member)) giveUp();
+        else waits.push(slowMembers.whenBehind(member, giveUp));
+      }
+    };
     for (const member of electorate.readers) {
       if (member === environment.self) voteCount.hear(member, { kind: "agreed" });
       else if (reads.includes(member)) owners.prepare(member, partition, term, voteCount);

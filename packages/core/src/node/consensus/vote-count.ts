@@ -29,6 +29,8 @@ export class VoteCount implements Listener {
   hasLaggard = false;
   /** Called for each member that agrees, even after the outcome is decided. */
   onAgreed: ((member: string) => void) | undefined;
+  /** Called for each member that has promised a higher term, while the others could still form a majority. */
+  onOutranked: (() => void) | undefined;
 
   /**
    * `sets` are the groups of owners that must each have a majority. `done` is called once, when they all have one, or
@@ -39,6 +41,12 @@ export class VoteCount implements Listener {
     this.#done = done;
   }
 
+  /** Whether the member has neither agreed nor refused, while the outcome is still open. */
+  awaits(member: string): boolean {
+    const { agreed, refused } = this.#poll;
+    return this.#done !== undefined && !agreed.includes(member) && !refused.includes(member);
+  }
+
   get isWon(): boolean {
     return this.#poll.state === "won";
   }
@@ -47,9 +55,11 @@ export class VoteCount implements Listener {
     const done = this.#done;
     const agrees = this.#takes(member, heard);
     if (agrees) this.onAgreed?.(member);
-    if (done === undefined || this.#poll.answer(member, agrees) === "open") return;
-    this.#done = undefined;
-    done(this);
+    if (done === undefined) return;
+    if (this.#poll.answer(member, agrees) !== "open") {
+      this.#done = undefined;
+      done(this);
+    } else if (heard.kind === "outranked") this.onOutranked?.();
   }
 
   get retryReason(): RetryReason {
