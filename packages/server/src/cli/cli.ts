@@ -1,4 +1,7 @@
-/** What every command uses: the streams for its output, a connection to the cluster, and its exit code. */
+/**
+ * What the commands of `kvorum` share: the class `Cli`, through which they print, connect to the cluster and set their
+ * exit code, and the options that many of them take.
+ */
 import type { TlsOptions } from "@kvorum/client";
 import type { Log } from "@kvorum/core";
 import { limits, parseDuration, writerProblem } from "@kvorum/core/checks";
@@ -20,7 +23,10 @@ import { coloursFor, printable, type Colours } from "../terminal/output.js";
 import { savedToken, tokenOfNode } from "./access/saved-tokens.js";
 import { readTls } from "./access/tls.js";
 
-/** Modules that only a few commands need. They are loaded at their first use, so that the other commands start fast. */
+/**
+ * The parts of the command line that start nodes, wait for them, or run the benchmark. Each method loads its module
+ * only when it is called, so that the commands that do not need it start fast.
+ */
 export interface Services {
   /**
    * The program and first arguments that run `kvorum start` in a child process, for each node of `kvorum dev` and of
@@ -40,7 +46,7 @@ export interface KeyOptions extends ClientOptions {
   readonly sort?: string;
 }
 
-/** The options of all commands that connect to a cluster. */
+/** The options that the commands which connect to a cluster have in common. */
 export interface ClientOptions {
   readonly url?: string;
   readonly token?: string | undefined;
@@ -162,8 +168,8 @@ export class Cli {
    * if the node has responded with an error, as for a token that may not see the members.
    */
   async keepToCluster(api: KvorumApi): Promise<boolean> {
-    // The token may lack the permission to see the members. Any other error of the node will show in the work's own
-    // requests.
+    // An error response is ignored, because the token may merely lack the permission to see the members. If the node
+    // has another problem, the command's later requests will report it.
     const view = await api.cluster().catch((error: unknown) => {
       if (error instanceof ConnectionError) throw error;
     });
@@ -236,8 +242,9 @@ export function urlOf({ env }: Io, { url, tls }: ClientOptions): string {
 }
 
 /**
- * The URL of the local node, from the value of its `KVORUM_HTTP`, which is set in a node's container. Undefined if that
- * names no fixed port.
+ * The URL of the node on this machine, from `KVORUM_HTTP`, the address on which a node listens. Kvorum's container
+ * image sets that variable, so commands in the container find their node. Undefined if it is unset or malformed, or has
+ * port 0, for which the system chooses the port.
  */
 function urlOfNode(http: string | undefined): string | undefined {
   const address = http === undefined ? undefined : parseAddress(http.trim());
@@ -246,8 +253,8 @@ function urlOfNode(http: string | undefined): string | undefined {
 }
 
 /**
- * Pins the options to one node, for a command that is about that node. If it does not respond, the command does not
- * fail over to another.
+ * Returns the options with an explicit `url`, which turns off the failover to other members. This is for commands that
+ * are about one particular node, such as `kvorum health`.
  */
 export function ofOneNode<T extends ClientOptions>(cli: Cli, options: T): T {
   return { ...options, url: urlOf(cli.io, options) };

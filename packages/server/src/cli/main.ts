@@ -1,6 +1,6 @@
 /**
- * `kvorum`: runs one command and ends with its exit code. An error becomes one line on stderr and, with `--json`, a
- * problem document on stdout.
+ * `kvorum`: runs one command and ends with its exit code. An error becomes a message on stderr and, with `--json`, also
+ * a JSON object on stdout, in the form of the HTTP API's errors (a problem document).
  */
 import { CommanderError, type Command } from "commander";
 import { Cli, type Services } from "./cli.js";
@@ -23,8 +23,8 @@ const services: Services = {
     return node;
   },
   runBench: async (options, output) => {
-    // Silence the client's warning about updates that overwrite what they have read. The benchmark does that on
-    // purpose.
+    // Silence all process warnings, because of the client's warning that a key was read and then put without the
+    // context of that read. The benchmark does that on purpose.
     process.removeAllListeners("warning");
     return (await import("./bench/run-bench.js")).runBench(options, output);
   },

@@ -37,8 +37,8 @@ export class AllowedOrigins {
   }
 
   /**
-   * Whether a request's `Origin` header is allowed. A wildcard stands for one or more subdomain labels, so it matches
-   * neither the domain itself nor another scheme or port.
+   * Whether a request's `Origin` header is allowed. In an allowed origin such as `https://*.app.example`, the wildcard
+   * stands for one or more subdomain labels, so `app.example` itself does not match. The scheme and port must be equal.
    */
   has(header: string): boolean {
     const origin = header.toLowerCase();

@@ -32,15 +32,15 @@ export function cgroupMemoryLimit(root: string): number {
 
 function limitsIn(folder: string, version: 1 | 2): number[] {
   if (version === 2) return ["memory.max", "memory.high"].map((file) => Number(textOf(folder, file)));
-  // In cgroup v1, this line of `memory.stat` includes the limits of ancestors that a container cannot see. Cgroup v2
-  // has no such line.
+  // In cgroup v1, the line `hierarchical_memory_limit` also reflects the limits of parent groups, even of those that a
+  // container cannot see. Cgroup v2 has no such line.
   const [, inherited] = /^hierarchical_memory_limit (\d+)$/m.exec(textOf(folder, "memory.stat")) ?? [];
   return [Number(textOf(folder, "memory.limit_in_bytes")), Number(inherited)];
 }
 
 /**
- * Finds the mounts of the cgroup file system that have the memory controller. If `mountinfo` lists none, it assumes the
- * usual path.
+ * Finds the mounts of the cgroup file system that can show memory limits: all of version 2, and of version 1 those with
+ * the memory controller. If `/proc/self/mountinfo` lists none, it assumes the usual path.
  */
 function mountsOf(root: string, version: 1 | 2): Mount[] {
   const mounts = textOf(root, "proc/self/mountinfo")

@@ -6,9 +6,9 @@ import { ConfigError } from "./config-error.js";
 import { savedText } from "./typed-text.js";
 
 /**
- * These patterns find what the parsers of config files would refuse, so that it can be replaced with spaces: no-break
- * spaces, which come with text copied from a web page, and in JSON also comments and trailing commas. Their first group
- * matches string literals, which must stay as they are.
+ * This pattern and the two below find what the parsers of config files would refuse, so that it can be replaced with
+ * spaces. For TOML that is no-break spaces, which come with text copied from a web page. For JSON it is also comments
+ * and trailing commas. Each pattern's first group matches string literals, which must stay as they are.
  */
 const TOML_SPACE = /("(?:[^"\\\n]|\\.)*"|'[^'\n]*')|\u00a0/g;
 const JSON_SPACE = /("(?:[^"\\\n]|\\.)*")|\u00a0|\/\/.*|\/\*[^]*?\*\//g;

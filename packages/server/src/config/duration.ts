@@ -1,11 +1,11 @@
 /**
- * Formats durations, and defines the pattern by which the HTTP API accepts them. The core's `parseDuration` and
- * `parseLifetime` parse them.
+ * Formats durations, and defines the pattern by which the HTTP API accepts a time to live. The parsers are in the core:
+ * `parseDuration` and `parseLifetime`.
  */
 
 const unitMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
 
-/** Uses the largest unit that needs no fraction: 90,000 is `90s`, 3,600,000 is `1h`. */
+/** Formats milliseconds in the largest unit that needs no fraction: 90,000 is `90s`, and 3,600,000 is `1h`. */
 export function formatDuration(ms: number): string {
   for (const [unit, size] of Object.entries(unitMs)) {
     if (ms >= size && ms % size === 0) return `${ms / size}${unit}`;

@@ -49,8 +49,8 @@ function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undef
 
 function missing({ auth, joinToken, tls, tlsOptional }: Exposure): readonly string[] {
   return [
-    // A join token is taken as a sign that the node joins a cluster that requires tokens. It does not turn
-    // authentication on by itself: a node that bootstraps a cluster needs `--auth` for that.
+    // A node with a join token is assumed to join a cluster that requires tokens, so it needs no `--auth`. If the
+    // cluster turns out not to require them, the node's start repeats this check without the join token.
     ...(auth || joinToken !== undefined ? [] : [REQUIRE_AUTH]),
     ...(tls === undefined ? ["encrypt with --tls"] : tlsOptional ? ["leave out --tls-optional"] : []),
   ];

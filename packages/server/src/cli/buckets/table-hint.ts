@@ -16,8 +16,8 @@ export type Outcome = ExitCode | "missed" | void;
 /**
  * Runs a command about one key, and prints a hint if its bucket's name is also that of a DynamoDB table. It is only a
  * hint, because the user may mean the bucket. At a terminal the lookup of the table runs concurrently with the work. In
- * a script it is made only if the key was not found or the request was invalid, so that a successful command costs no
- * extra request.
+ * a script it is made only if the key was not found or the request was invalid, so that the usual case costs no extra
+ * request.
  */
 export async function hintingAtTable(
   cli: Cli,

@@ -23,7 +23,7 @@ const LIST_PATH = "/v1/buckets?timeout=500";
  * The hint that a bucket's name may be mistyped. Buckets need not be created, so a wrong name would otherwise look like
  * an empty bucket. Undefined if the name is invalid or that of a DynamoDB table, if the bucket has keys or settings, or
  * if no complete list of buckets can be read. With `needsSimilar`, there is a hint only if another bucket has a similar
- * name: that is for commands that create a bucket, where a new name is no mistake in itself.
+ * name: that is for a change of a bucket's settings, where a new name is no mistake in itself.
  */
 export async function unknownBucketText(
   api: KvorumApi,

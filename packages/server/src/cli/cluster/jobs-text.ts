@@ -19,7 +19,10 @@ export function jobsText({ members }: JobsView, colours: Colours): string {
   return sections.join("");
 }
 
-/** The table's row for a job that is waiting. An idle job has none. */
+/**
+ * The row of a background job in the table of `kvorum status --jobs`: since when it waits, and for what. An idle job
+ * gets no row.
+ */
 function rowsOf({ name, waitsFor, since, tasks }: JobView): string[][] {
   if (waitsFor === null || since === null) return [];
   const more = tasks > 1 ? ` (the oldest of ${tasks} waits)` : "";

@@ -228,8 +228,9 @@ function indexRow(view: IndexView): readonly [string, string] {
 }
 
 /**
- * Parses the value of `--merge`, which may have several `PATH=RULE` pairs. A comma, semicolon or space separates them
- * only between a rule and a path, because a field's name may contain those characters.
+ * Parses the value of `--merge`, which may have several `PATH=RULE` pairs, as in `/stock=sum,/lines=by:sku`. A comma,
+ * semicolon or space separates pairs only if it follows a rule and precedes the next path, because a field's name may
+ * contain those characters.
  */
 function ruleChangesOf(text: string): RuleChange[] {
   return text.split(/(?<==(?:\w+|(?:by|whole)[:=][^=/]+?))(?:\s*[,;]\s*|\s+)(?=\/.*=)/s).map(ruleChangeOf);

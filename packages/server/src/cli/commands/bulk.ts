@@ -1,6 +1,7 @@
 /**
- * The commands `import` and `export`. They name each key that they reject or skip, and do not just count it. An import
- * merely counts only expired values, and records that repeat an earlier record's key.
+ * The commands `import` and `export`. They print each key that they reject or skip, so that the user knows what is
+ * missing. The exceptions are an import's expired values, and its records that repeat an earlier record's key, of which
+ * only the numbers are printed.
  */
 import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";
@@ -169,7 +170,8 @@ export function addBulkCommands(program: Command, cli: Cli): void {
 
 /**
  * The options of `import` and `export` that apply only to buckets, and not to DynamoDB tables. If the user gives one of
- * them, the name is taken for that of a bucket.
+ * them, and has not explicitly asked for a table, the command takes its argument for a bucket's name without looking
+ * for a table of that name.
  */
 const OF_BUCKETS = {
   import: ["key", "sort", "numeric", "decimal", "boolean", "settings", "blind", "allowTooLarge", "concurrency"],

@@ -96,7 +96,10 @@ async function showPlace(cli: Cli, bucket: string, key: string, options: KeyOpti
   });
 }
 
-/** The first lines of `status`: the cluster's size, whether it is settled, and what needs the operator's attention. */
+/**
+ * The first lines of `status`: the cluster's size, whether it is settled (the members agree on the ring, and no data is
+ * moving), and what needs the operator's attention.
+ */
 function summary(cluster: ClusterView): string {
   const { members, partitions, replicas, underReplicated, tombstones } = cluster;
   const up = members.filter(({ status }) => status === "up").length;
@@ -121,7 +124,8 @@ function summary(cluster: ClusterView): string {
 
 function settledLine({ settled, isolated, node, waiting }: ClusterView): string {
   if (settled) return "settled";
-  // `isolated` may be undefined, because nodes of older releases do not send it.
+  // `isolated` means that the node has reached no other member since its start. The comparison with true allows for
+  // nodes of older releases, which do not send that field.
   if (isolated === true) return `not settled: ${printable(node)} cannot reach any member; list one in --seeds`;
   return `not settled: ${printable(waiting ?? "members do not agree on the ring yet, or data is being moved")}`;
 }
@@ -165,7 +169,10 @@ function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): 
   return `${columns(colours, head, rows)}${warning}`;
 }
 
-/** Why this node considers each member up, slow, suspect or down. */
+/**
+ * The table of `kvorum members` that shows why the responding node considers each member up, suspect or down, with the
+ * time since it was last heard and the failure detector's suspicion level (phi).
+ */
 function healthTable({ members, node }: ClusterView, colours: Colours): string {
   const rows = members.map(({ name, status, heardMsAgo, phi, why }) => [
     printable(name),

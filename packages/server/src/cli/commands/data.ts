@@ -253,8 +253,8 @@ async function deleteValue(
 
 /**
  * Sends a write with the command's options. `needsKey` gives it an idempotency key, for a write that cannot simply be
- * repeated: it would increment twice, or its condition would fail because of its own first attempt. A key from
- * `--idempotency-key` is sent in any case.
+ * repeated: a patch might increment twice, and a conditional write would fail because of its own first attempt. A key
+ * from `--idempotency-key` is sent in any case.
  */
 function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteOptions) => Promise<T>): Promise<T> {
   const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl, document: options.document };
@@ -286,9 +286,9 @@ export async function withOwnKey<T>(
 }
 
 /**
- * Reports a write: as JSON on stdout with `--json`, otherwise in words on stderr. The words also say if concurrent
- * versions (siblings) remain, except after a write of a document. `own` is the number of the remaining versions that
- * are this write's own: 1, or 0 after a delete.
+ * Reports a completed write: as JSON on stdout with `--json`, otherwise in words on stderr. The words also say if
+ * concurrent versions (siblings) remain, except after a write of a document, which is recognized by the field
+ * `questions`. `own` is how many of the counted `siblings` this write has created itself: 1, or 0 for a delete.
  */
 export async function told(
   cli: Cli,

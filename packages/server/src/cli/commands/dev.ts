@@ -38,7 +38,7 @@ interface DevOptions {
   readonly replicas?: string;
 }
 
-/** The flags of `dev`, before the number of nodes is decided. */
+/** The flags of `dev` as the user gave them, before `nodesOf` has derived the number of nodes from them. */
 interface DevFlags extends Omit<DevOptions, "nodes"> {
   readonly nodes?: number;
   readonly memory?: string;
@@ -68,13 +68,17 @@ const FOUNDED = "dev.json";
 const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
 /**
- * The flag with which `kvorum dev` makes its nodes accept DynamoDB table definitions that ask for encryption or
- * point-in-time recovery, although it provides neither. So definitions written for production apply unchanged.
+ * The flag with which `kvorum dev`, by default, makes its nodes accept DynamoDB table definitions that ask for
+ * encryption or point-in-time recovery, although the nodes provide neither. So definitions that were written for
+ * production also work locally, unchanged.
  */
 const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
 const ALL_PROVIDED_NOTE = "DynamoDB tables accept encryption and recovery settings, which have no effect here";
 
-/** Settings that `dev` passes on to every node. It chooses the others itself, such as names and ports. */
+/**
+ * The settings that `dev` accepts as flags and passes on unchanged to every node. Those marked `own`, such as names and
+ * ports, are left out, because they differ between nodes or need special handling.
+ */
 const handedOn = settingNames.filter((name) => settingOf(name).own !== true);
 const ownVariables = settingNames.filter((name) => settingOf(name).own === true).map(environmentName);
 
@@ -248,12 +252,12 @@ export function plansOf(
 function startCommand(cli: Cli, handed: readonly string[], nodes: number): ChildNodeProcess {
   const env = Object.fromEntries(Object.entries(cli.io.env).filter(([name]) => !ownVariables.includes(name)));
   delete env["KVORUM_CONFIG"];
-  // By default, the nodes log only warnings and errors. If a log format is given, a program is reading, and it gets the
-  // whole log.
+  // By default, the nodes log only warnings and errors, to keep the terminal readable. If the user has chosen a log
+  // format, the log is probably read by a program, so the usual log level stays.
   if (!handed.includes("--log-format") && !env["KVORUM_LOG_FORMAT"]) env["KVORUM_LOG_LEVEL"] ||= "warn";
   if (!env["KVORUM_MEMORY"]?.trim()) env["KVORUM_MEMORY"] = String(defaultMemory(availableMemory(), nodes));
-  // All nodes get the same new join token, with which the others authenticate when they join the first. It matters only
-  // if they bootstrap a cluster that requires tokens.
+  // All nodes get the same new join token. If the first node bootstraps a cluster that requires tokens, it registers
+  // this one, and the other nodes authenticate with it when they join.
   env["KVORUM_JOIN_TOKEN"] = `kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}`;
   const [command, ...args] = cli.services.startCommand;
   return { command, args: [...args, "--exit-with-parent"], env };
@@ -263,8 +267,8 @@ interface Watching {
   readonly data: string;
   readonly stop: StopRequest;
   /**
-   * The arguments with which the user can restart each node. Each node has the others as seeds, so that a node with an
-   * empty data directory joins the others instead of bootstrapping a cluster.
+   * The arguments of each node for the `kvorum start` command that `dev` suggests when that node has ended. Each node
+   * has the others as seeds, so that a node with an empty data directory joins them instead of bootstrapping a cluster.
    */
   readonly again: readonly ChildNodePlan[];
   /**

@@ -88,7 +88,10 @@ export function addEntryCommands(program: Command, cli: Cli): void {
   );
 }
 
-/** Requests all pages up to `--limit`, and prints their rows. With `--json` it returns the rows instead. */
+/**
+ * Fetches the pages of a listing with `ask`, until it ends or `--limit` is reached, and prints a line for each row.
+ * With `--json` it prints nothing and returns the rows, so that the caller can print them as one document.
+ */
 export async function list(
   cli: Cli,
   ask: AskPage,
@@ -119,9 +122,9 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
 }
 
 /**
- * The pages of a bucket that is not ordered. Unless merged documents are wanted, it lists the keys, and then reads each
- * one as an envelope: the JSON form with all its siblings and its causal context, which a listing with values lacks.
- * Keys that were deleted in the meantime are left out.
+ * Returns the function that fetches one page of `kvorum entries` for a bucket that is not ordered. Unless merged
+ * documents are wanted, it lists only the keys, and then reads each key with all its siblings, because the API's
+ * listing with values lacks the causal contexts. Keys that were deleted in the meantime are left out.
  */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {

@@ -86,8 +86,8 @@ function comparison({ replicas, agree: ownersAgree }: Explanation): readonly str
   const answered = replicas.filter(hasAnswered);
   const silent = replicas.filter(({ reply }) => reply === "timeout" || reply === "error").map(silence);
   if (answered.length === 0) return ["No replica responded, so nothing is known about this key.", ...silent];
-  // The response's field `agree` says whether all owners have the same state, so it is also false if one has not
-  // responded. Therefore compare the digests of those that have responded, too.
+  // `ownersAgree` is true only if all owners have responded with the same state. To tell whether the replicas that have
+  // responded agree although another is silent, compare their digests too.
   const agree = ownersAgree || new Set(answered.map(({ digest }) => digest)).size === 1;
   if (agree && answered.every(({ reply }) => reply === "not-found")) {
     return ["None of the replicas that responded has this key.", ...silent];

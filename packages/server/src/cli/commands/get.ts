@@ -73,8 +73,8 @@ export async function getValue(
 
 /**
  * `get --only-context`: prints a key's causal context, for a later write. A quorum read returns a context even for a
- * missing key, whereas a read with `--local` does not. A strongly consistent bucket has no contexts at all, and is
- * refused.
+ * missing key. A read with `--local` does not, so a missing key is then reported as not found. A strongly consistent
+ * bucket has no contexts at all, and is refused.
  */
 async function getContext(
   cli: Cli,
@@ -83,8 +83,9 @@ async function getContext(
   key: ItemKey,
   read: ReadOptions,
 ): Promise<ExitCode> {
-  // Read the key as a document, because that gives a context with a prefix that identifies this read. A write of a
-  // document needs the prefix, from which its idempotency key is derived. Other writes accept such a context too.
+  // Read the key as a document, because the node then prefixes the context with a random id of this read. A later write
+  // of a document uses that id as its idempotency key, so that it applies only once if it is resent. Other writes
+  // accept such a context too.
   const { context, version } = (await api.envelope(bucket, key, { ...read, document: true })).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
@@ -111,8 +112,8 @@ async function getVersion(
 }
 
 /**
- * Prints a value's bytes unchanged, except to a terminal. There control characters are escaped, because they could
- * clear the screen or change its title, and binary data is not printed at all. `--raw` turns both off.
+ * Prints a value's bytes unchanged, unless stdout is a terminal. At a terminal, control characters are escaped, because
+ * they could clear the screen or change its title, and binary data is not printed at all. `--raw` turns both off.
  */
 export async function printValue(cli: Cli, value: Buffer, { raw = false }: GetOptions): Promise<void> {
   if (raw || cli.io.stdout.isTTY !== true) return await cli.print(value);

@@ -27,7 +27,10 @@ interface PastVersion extends SiblingView {
 }
 
 interface HistoryDocument {
-  /** The key's retained versions, the newest first. */
+  /**
+   * The key's past values that can still be restored, the newest first. They were overwritten under last-write-wins, or
+   * discarded when a conflict was resolved.
+   */
   readonly versions: readonly PastVersion[];
 }
 

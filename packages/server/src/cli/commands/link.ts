@@ -46,8 +46,9 @@ const ACTIONS_HELP =
 
 const WAIT_MS = 10 * 60_000;
 /**
- * How long `link add` waits for its node's response: `eachAddress` for each address in `--to`, which the node tries one
- * after the other, plus `afterwards`, in which the node asks the members of its own cluster.
+ * How long `kvorum link add` waits for its node's response, in milliseconds. `eachAddress` is allowed for each address
+ * of the other site in `--to`, because the node tries them one after the other. `afterwards` is allowed once, for the
+ * node to then create the link in its own cluster.
  */
 const ADD_MS = { eachAddress: 75_000, afterwards: 30_000 };
 const MERGE_WARNING =
@@ -92,8 +93,9 @@ export function addLinkCommand(program: Command, cli: Cli): void {
       }
       if (!name) throw usageError(`${action} needs the link's name, such as: kvorum link ${action} hq`);
       const run = { invite, add, wait, resync, remove }[action];
-      // The `--timeout` of `wait` limits the whole wait. It must not become the timeout of each poll too. With 0 in its
-      // place, a poll gives up on a silent node shortly after the node's default request timeout.
+      // The `--timeout` of `link wait` limits the whole wait, and must not become the HTTP client's timeout for each
+      // poll too. So the client gets 0, which `apiOf` raises to its minimum: a poll then gives up on a silent node
+      // shortly after the node's default request timeout.
       return cli.client(action === "wait" ? { ...options, timeout: 0 } : options, (api) =>
         run(cli, api, name, options),
       );
@@ -133,8 +135,8 @@ async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptio
   const link = await api.submit<LinkStatus & { readonly token: string }>("PUT", pathOf(name), order);
   if (options.json === true) return await cli.printJson(link);
   await cli.print(`${link.token}\n`);
-  // The command that is suggested on stderr includes the real token only at a terminal. A script keeps its stdout
-  // secret, but its stderr often goes to a log.
+  // The command that is suggested on stderr includes the real token only at a terminal. A script captures the token
+  // from stdout and can keep it secret, but its stderr often goes to a log.
   const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
   const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
   cli.say(

@@ -69,8 +69,8 @@ export function addListCommands(program: Command, cli: Cli): void {
 }
 
 /**
- * Prints lines page by page. With `--json` it waits for the last page, because the output must be one document: the
- * list or the problem.
+ * Prints a bucket's keys, one per line, as each page arrives. With `--json` it waits for the last page, because stdout
+ * must get exactly one JSON document: the whole list, or the error if a page fails.
  */
 async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysOptions): Promise<void> {
   await refuseTable(api, bucket);
@@ -90,7 +90,10 @@ async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysO
   else if (cursor !== null) cli.say(`there are more: continue with --cursor ${cursor}`);
 }
 
-/** `keys --largest`: lists the largest keys. The nodes read the whole bucket for this, but send only the sizes. */
+/**
+ * `keys --largest`: lists the largest keys. The cluster has to read all keys with the prefix for this, but sends the
+ * command only their names and sizes, and not their values.
+ */
 async function listLargest(cli: Cli, api: KvorumApi, bucket: string, options: KeysOptions): Promise<void> {
   await refuseTable(api, bucket);
   let largest: { readonly key: string; readonly sort: string | undefined; readonly bytes: number }[] = [];

@@ -87,8 +87,8 @@ async function take(
   const endMs = performance.now() + wait;
   const silence = (effect = "none"): CliError =>
     failedError("unreachable", "No response", `no response from ${api.http.url} before --wait ran out`, { effect });
-  // The requests that precede the first attempt, for the members and the bucket's settings, must end with `--wait` too,
-  // after a short grace period. `waitForLock` limits only its own attempts.
+  // `waitForLock` limits only its own attempts to take the lock. Before those, the cluster's members and the bucket's
+  // settings are requested. This timer stops the wait for these requests too, shortly after `--wait` has run out.
   const late = setTimeout(() => stopped.abort(silence()), Math.min(wait + LOCK_GRACE_MS, 2 ** 30));
   const preparing = cli.keepToCluster(api).then(() => httpLockKeys(api, options.bucket, ended));
   const keys = await unlessAborted(preparing, stopped.signal).finally(() => clearTimeout(late));

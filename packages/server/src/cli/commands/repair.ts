@@ -40,8 +40,9 @@ export function addRepairCommand(program: Command, cli: Cli): void {
 }
 
 /**
- * Polls the repair until it has ended. Members count repaired keys and sent bytes since their process started, so this
- * repair's figures are the differences from `begun`, the status at its beginning.
+ * Polls the repair until it has ended, and shows a progress bar if `withBar` is set. Members count repaired keys and
+ * sent bytes since their process started, so this repair's figures are the differences from `begun`, the status at its
+ * beginning.
  */
 async function watch(cli: Cli, api: KvorumApi, begun: RepairView, withBar: boolean): Promise<RepairView> {
   const bar = progressBar(cli.io.stderr, begun.total, withBar);

@@ -151,8 +151,9 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const isLate = withoutReadName(context) !== withoutReadName(envelope.context);
-  // An application may replace these siblings before our merge arrives. So fetch `state`, an opaque copy of the key's
-  // current state, and send it with the request. The node can then apply the merge even if the siblings are gone.
+  // An application may replace these siblings before our merge request arrives. So fetch the conflict anew, with its
+  // `state`, the key's encoded versions, and send that with the request. The node then has the versions to merge even
+  // if they are no longer stored.
   const fresh = choice === "merge" && options.context === undefined ? await inbox.show(name) : undefined;
   const stored = await (choice === "merge"
     ? inbox.merge(name, fresh?.state === undefined ? { context } : fresh, prefer)
@@ -222,10 +223,10 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
 }
 
 /**
- * Turns the options into the user's choice. `--pick` and `--value` without `--context` are first confirmed at the
- * terminal. `stands` means that nothing is written: the key has only one value, and the user has neither given a new
- * one nor chosen between it and a delete. A concurrent delete is chosen by the index that follows that of the last
- * value.
+ * Turns the options into the user's choice of a resolution. `--pick` and `--value` without `--context` are first
+ * confirmed at the terminal. The result `stands` means that nothing is to be written: the key has only one value, and
+ * the user has neither given a new one nor chosen between it and a delete. For `--pick delete`, `from` is
+ * `siblings.length`, because the caller puts the concurrent deletes after the values.
  */
 async function chosen(
   cli: Cli,

@@ -91,7 +91,8 @@ export function givenFlags(command: Command): Map<SettingName | "config", unknow
   for (const option of command.options) {
     const name = option.name();
     if (command.getOptionValueSource(option.attributeName()) !== "cli") continue;
-    // Commander stores `--no-hints` as `hints: false`, but the setting is `no-hints: true`.
+    // Commander, the argument parser, stores a flag such as `--no-hints` as `hints: false`. Kvorum's setting is named
+    // `no-hints`, so a negated option (`negate`) gets the value true.
     if (name in settings || name === "config") {
       given.set(name as SettingName, option.negate ? true : command.getOptionValue(option.attributeName()));
     }
@@ -116,7 +117,8 @@ async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
 
 /**
  * Reads the member's name from a data directory, so that a restart needs no `--name`. Undefined if the directory is
- * new, or its identity cannot be read. Missing file permissions are thrown instead.
+ * new, uses a storage engine other than `log`, or has no readable identity. If file permissions prevent the read, it
+ * throws instead.
  */
 async function nameIn(data: string): Promise<string | undefined> {
   const { createPrimitives, logFolderOf, ownerOf } = await import("../../storage/offline/log-folder.js");
@@ -126,7 +128,8 @@ async function nameIn(data: string): Promise<string | undefined> {
     // Report missing file permissions now. Otherwise the start would fail with "name is missing", which hides the real
     // cause: the name is in the data directory, but cannot be read.
     if (error instanceof (await import("../../storage/data-folder/denied.js")).DeniedError) throw error;
-    // Any other problem with the directory is reported by the start itself.
+    // After any other problem, such as a directory that does not exist yet, the name stays unknown, so the user has to
+    // give it.
     return undefined;
   }
 }
@@ -136,7 +139,10 @@ async function logOf(cli: Cli, { logFormat: format, logLevel: level, name: node 
   return createLog({ format, level, node, write: (line) => cli.say(line) });
 }
 
-/** Runs several members, each in a process of its own. @throws CliError if one of them does not start */
+/**
+ * `start --processes`: runs several members, each in a process of its own.
+ * @throws CliError if one of them does not start, or ends for a reason that a restart cannot fix
+ */
 async function serveInProcesses(cli: Cli, found: ResolvedConfig, stop: StopRequest): Promise<ExitCode> {
   const { foundedFile, processPlans } = await import("../processes/process-plans.js");
   const { Supervisor } = await import("../processes/supervisor.js");

@@ -25,8 +25,8 @@ interface WatchOptions extends DocumentOptions {
 }
 
 /**
- * One block of a stream of server-sent events. All fields are optional, because a block may carry only an id, or
- * nothing.
+ * The fields of one message in a stream of server-sent events, where an empty line ends each message. All are optional,
+ * because a message may have only an id, or none of these fields.
  */
 type Block = Partial<Record<"event" | "id" | "data", string>>;
 

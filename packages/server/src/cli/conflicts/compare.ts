@@ -17,7 +17,10 @@ export function dialogView(colours: Colours, width: number): Differences {
   return new Differences({ colours, width, label: letterOf, advice: "e opens all of them" });
 }
 
-/** A line for each version with its writer and time. */
+/**
+ * Formats one line for each version in the dialog of `kvorum resolve`: its letter, who wrote it, when and on which
+ * member.
+ */
 export function writersOf({ siblings, carried }: Conflict, differences: Differences): string {
   const names = siblings.map((version) =>
     printable(nameOfVersion(version, carried === true && !version.deleted) ?? "no name given"),

@@ -13,7 +13,10 @@ export interface View {
   readonly width: number;
   /** The label of the version with the index `at`, such as `A` or `#1`. */
   readonly label: (at: number) => string;
-  /** The hint that follows where long output was shortened. It tells the user how to see all of it. */
+  /**
+   * The hint that is printed where long output was shortened. It tells the user how to see the rest, such as
+   * `get --sibling N prints a whole version`.
+   */
   readonly advice: string;
 }
 
@@ -23,14 +26,15 @@ const FIELDS_MAX = 100;
 const EQUAL_FIELDS_MAX = 40;
 const CHANGES_MAX = 100;
 /**
- * When texts are compared: the most lines of one version that are shown in one block. The rest is replaced by a count.
+ * When the texts of a key's versions are compared: the most consecutive lines of one version that are shown. The lines
+ * that are left out are replaced by their count.
  */
 const LINES_MAX = 40;
 /**
- * When versions are compared, a line of up to this many characters is shown whole. In a longer one, long equal
- * stretches between or beside the differences are cut to `CONTEXT_CHARS` at each end. A differing stretch, or a line
- * without any difference, is shortened only if it is very long. What follows after about `LINE_CHARS_MAX` shown
- * characters is left out.
+ * When versions are compared, a line of up to this many characters is shown whole. In a longer line, each long stretch
+ * is shortened to its two ends: an equal stretch to `CONTEXT_CHARS` characters each, and a differing stretch (or a line
+ * without differences) to half of this number each. After about `LINE_CHARS_MAX` shown characters, the rest of the line
+ * is left out.
  */
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;
@@ -78,8 +82,9 @@ export class Differences {
   }
 
   /**
-   * Compares texts. Two different texts are shown as one diff, in which a line that only one of them has begins with
-   * that version's label. More texts are shown one after the other.
+   * Formats the differences between the versions' texts. Two different texts are shown as one diff, in which a line
+   * that only one of them has begins with that version's label. Three or more are shown one after the other, and
+   * identical texts only once.
    */
   texts(stored: readonly string[]): string {
     const texts = stored.map(withPlainLineEnds);
@@ -129,7 +134,10 @@ export class Differences {
     return [`${margin.slice(5)}${dim("was")}  ${was.slice(margin.length)}`, ...lines].join("\n");
   }
 
-  /** Formats a line without a version's label and without marked differences. */
+  /**
+   * Formats a line that is not being compared, such as a heading or a line that all versions share. It is indented and
+   * wrapped, but gets no version's label and no highlighting.
+   */
   plain(text: string, indent: string): string {
     return this.#line([{ text, differs: false }], indent);
   }
@@ -185,7 +193,10 @@ export class Differences {
     return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, what)}: ${this.view.advice}`)] : [];
   }
 
-  /** Formats one line, wrapped into as many rows as it needs. `at` is the index of the version whose label it gets. */
+  /**
+   * Formats one line of a value, wrapped into as many rows as it needs, with the parts that differ from other versions
+   * highlighted. If `at` is given, the line begins with the label of the version that has this index, such as `A`.
+   */
   #line(parts: readonly TextPart[], indent: string, at?: number): string {
     const { colours, width, label } = this.view;
     const head = at === undefined ? indent : `${indent}${this.marked(at)}  `;
@@ -261,7 +272,10 @@ function excerpt(parts: readonly TextPart[]): readonly TextPart[] {
   return shown;
 }
 
-/** Wraps a line into rows. It breaks after a space or a comma, if the second half of the row has one. */
+/**
+ * Wraps a line, given as single characters, into rows of at most `width` columns. A full row ends after its last space
+ * or comma if that is in its second half, and otherwise at the width.
+ */
 function wrapped(letters: readonly TextPart[], width: number): (readonly TextPart[])[] {
   const rows = [];
   let from = 0;

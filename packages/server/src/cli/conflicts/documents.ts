@@ -35,26 +35,26 @@ const PATHS_IN_LINE_MAX = 3;
 const CANDIDATE_CHARS_MAX = 40;
 
 /**
- * The query parameter `siblings` of a listing or a watch. With `document`, the node merges each key's siblings into one
- * document. Without the option `--document`, that is requested only for a terminal and without `--json`, because
- * scripts rely on the output's form.
+ * The value of the query parameter `siblings` for a listing or a watch. The value `document` makes the node merge each
+ * key's siblings into one document. It is sent with the option `--document`, and otherwise only if the output goes to a
+ * terminal and is not `--json`, because scripts rely on the unmerged form.
  */
 export function siblingsParameter(cli: Cli, { document, json }: DocumentOptions): "document" | undefined {
   return document === true || (json !== true && cli.io.stdout.isTTY === true) ? "document" : undefined;
 }
 
 /**
- * Prints a listing as JSON. With `--document` it uses our own JSON printer, so that numbers in merged documents keep
- * all their digits, even those that a JavaScript number would round.
+ * Prints a listing as JSON. If it has merged documents (`document`), it uses Kvorum's own JSON printer, so that their
+ * numbers keep all their digits, even those that a JavaScript number would round.
  */
 export function printItems(cli: Cli, { document }: DocumentOptions, items: object): Promise<void> {
   return document === true ? cli.print(`${printJson(items as Json)}\n`) : cli.printJson(items);
 }
 
 /**
- * A key's merged document, as JSON on one line. Undefined if the node has sent none, or could not merge the siblings.
- * Also undefined for a key whose only value is not an object or list: the caller prints that as it is stored, since
- * JSON would put a text into quotes.
+ * A listed key's merged document, as JSON on one line. Undefined if the node has sent none, or could not merge the
+ * siblings. Also undefined if the key has a single value that is not an object or list, so that the caller shows that
+ * value as it is stored: as JSON, plain text would get quotation marks.
  */
 export function documentText({ siblings, merged, unmerged }: Omit<ListedItem, "key">): string | undefined {
   if (merged === undefined || unmerged !== undefined) return undefined;
@@ -95,8 +95,8 @@ export function shortened(text: string, charsMax: number): string {
 }
 
 /**
- * Reads a key as a merged document, only so that the command can add a remark about its conflicts on stderr. So a
- * failed request returns undefined, and does not fail the command.
+ * Reads a key as a merged document, so that the command can describe the merge and its conflicts on stderr. That is
+ * only an addition to the command's output, so a failed request returns undefined and does not fail the command.
  */
 export async function peekDocument(api: KvorumApi, name: Name, read: ReadOptions): Promise<Envelope | undefined> {
   try {
@@ -107,7 +107,10 @@ export async function peekDocument(api: KvorumApi, name: Name, read: ReadOptions
   }
 }
 
-/** Lists a document's unresolved conflicts on stderr, after a response has said that there are `count` of them. */
+/**
+ * Lists a document's unresolved conflicts on stderr, with the command that resolves them. `count` is their number
+ * according to an earlier response. Unless it is 0, the key is read again to get their details.
+ */
 export async function tellQuestions(
   cli: Cli,
   api: KvorumApi,

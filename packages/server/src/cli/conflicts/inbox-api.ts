@@ -17,14 +17,14 @@ export interface Version extends SiblingView {
   readonly deleted: boolean;
   readonly bytes: number;
   /**
-   * The names of the writers who set this version's conflicting values. If the versions have no conflict at single
-   * paths, it names the version's own writer. Missing if there is only one version, or if the versions are too large to
-   * merge.
+   * The names of the clients that set this version's conflicting values, to show whose changes conflict. If there are
+   * no conflicts at single paths, as for a delete or binary data, it names the version's own writer. Missing if there
+   * is only one version, or if the versions are too large to merge.
    */
   readonly setBy?: readonly string[];
   /**
-   * The changes of this version that a concurrent delete had not seen. Missing if there is no such delete, or if the
-   * changes are too large.
+   * If this version was written concurrently with a delete of the key: its changes that the delete had not seen, which
+   * the user would lose by accepting the delete. Missing for the delete itself, and if the changes are too large.
    */
   readonly edits?: readonly Change[];
 }
@@ -38,8 +38,9 @@ export interface Conflict extends Name {
   readonly state?: string;
   readonly carried?: boolean;
   /**
-   * The value that applications read for the key, which the dialog offers as a choice. The node sends it unasked only
-   * if a delete is concurrent with several values.
+   * The value that applications get when they read the key. If it is a document, `kvorum resolve` offers to keep it as
+   * the resolution. For that command's requests, the node includes it only if a delete is concurrent with several
+   * values.
    */
   readonly reading?: { readonly value?: string; readonly isDocument: boolean };
   /**
@@ -49,7 +50,7 @@ export interface Conflict extends Name {
   readonly merge: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
   readonly assigned: { readonly to: string; readonly note: string } | null;
-  /** The earlier resolutions of this key, the newest first. */
+  /** The most recent resolutions of this key's earlier conflicts, the newest first. */
   readonly history: readonly PastDecision[];
 }
 
@@ -70,16 +71,20 @@ export interface ConflictList extends LeftOut {
 
 export interface Decision {
   /**
-   * Whether the key has changed since `context` was read, so that `shown` may lack versions that the user saw. The
-   * expiry of a newly typed value is then left to the node, instead of being derived from `shown`.
+   * Whether the key has changed since `context` was read, so that `shown` may lack versions that the user saw. A value
+   * that the user has typed normally expires with the last of the versions in `shown`. If this is set, the node
+   * determines its expiry instead.
    */
   readonly isLate?: boolean;
-  /** The versions among which the user chose. `context` is the causal context that covers them. */
+  /** The key's versions that were shown to the user, and among which the user chose. `context` covers them. */
   readonly shown: readonly ShownVersion[];
   readonly context: string;
   readonly state?: string | undefined;
   readonly choice: Choice;
-  /** Overrides the content type that follows from the choice. */
+  /**
+   * The content type of the value that is stored as the resolution. By default it is derived from `choice` and from the
+   * content types of the versions in `shown`.
+   */
   readonly contentType?: string | undefined;
   /** A description of the choice for the key's history, such as `took version B`. */
   readonly how: string;
@@ -103,8 +108,9 @@ export interface Decided {
    * automatically. Missing if the node could not compute it.
    */
   readonly questions?: number;
-  /** The causal context after the write. `siblings` is the number of values that the key has now, without deletes. */
+  /** The key's causal context after the resolution was written. */
   readonly context: string;
+  /** The number of values that the key has now, without deletes. */
   readonly siblings: number;
 }
 
@@ -115,7 +121,7 @@ export interface Unmerged {
 
 /**
  * How long to wait for the response when a conflict's resolution is undone. It is long, because an undo takes several
- * reads and writes, the more the larger the replaced versions are, and the node limits only the time of each step.
+ * reads and writes, and more of them for large versions, while the node's timeout applies only to each single one.
  */
 const UNDO_MS = 300_000;
 
@@ -138,9 +144,9 @@ export class InboxApi {
   async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
-    // A newly typed value normally gets its expiry from the versions that it replaces. If the key has changed since the
-    // user saw them (`isLate`), leave that to the node, because only the node knows the versions that have expired in
-    // the meantime.
+    // A value that the user has typed normally expires with the last of the versions that it replaces. If the key has
+    // changed since the user saw them (`isLate`), send no expiry and let the node determine it, because `shown` lacks
+    // the versions that have expired in the meantime.
     const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
     return await this.#resolve(name, { context, state, ...result, ...typed, ...expiry, how });
   }

@@ -20,8 +20,9 @@ import { columnsOf, formatTime, plural, printable } from "../../terminal/output.
 import type { Version } from "./inbox-api.js";
 
 /**
- * The dialog of `kvorum resolve` lists at most this many changes of a merge. For JSON, the limit applies separately to
- * the changes that have merged and to the conflicts. The user sees all of them by opening the merge in an editor.
+ * The dialog of `kvorum resolve` lists at most this many changed fields, list elements or ranges of lines of a merge.
+ * For JSON, the limit applies separately to the changes that have merged and to the conflicts. The user sees the whole
+ * merge by opening it in an editor.
  */
 const CHANGES_MAX = 50;
 const RESULT_LINES_MAX = 40;
@@ -56,8 +57,8 @@ export class MergeDisplay {
   }
 
   /**
-   * Formats one changed field, list element or range of lines, with each version's value below it. Without `showsAll`,
-   * a change that does not conflict shows only the versions that made it.
+   * Formats one changed field, list element or range of lines of a merge, with each version's value below it. If
+   * `showsAll` is false and the change does not conflict, only the versions that made the change are shown.
    */
   change(row: Row, showsAll = true): string {
     const { part } = row;
@@ -88,7 +89,10 @@ export class MergeDisplay {
     });
   }
 
-  /** The result of a text's merge: the changed lines, with a few unchanged ones around them. */
+  /**
+   * Formats the merged text with the user's choices (`picks`) applied: its changed lines, with a few unchanged ones
+   * around them.
+   */
   #textResult(picks: Picks): readonly string[] {
     return this.#rows.flatMap(({ part }, at) => {
       if (part.state === "same") return this.#equal(part, at, "    ").split("\n");

@@ -1,5 +1,6 @@
 /**
- * Asks the user about one change of a merge: which version's value the result is to have there, or which other value.
+ * In the dialog of `kvorum resolve`, asks the user which value one changed field, list element or range of lines is to
+ * have in the merged result: that of one of the versions, or another.
  */
 import { jsonProblem, letterOf, laidOut, type MergeView, type Part, type PartPick } from "@kvorum/core/checks";
 import type { Answers } from "./answers.js";
@@ -8,8 +9,8 @@ import { versionNamed } from "./letters.js";
 interface Asked {
   readonly kind: MergeView["kind"];
   /**
-   * Which of the key's conflicts this is, such as `1 of 3: `. It is printed before the menu, and is empty if there is
-   * only one to ask about.
+   * The position of this conflict among those that the user is being asked about, such as `1 of 3: `. It is printed
+   * before the menu, and is empty if there is only one to ask about.
    */
   readonly place: string;
   /**
@@ -56,17 +57,17 @@ export async function askPick(
 }
 
 /**
- * Whether lines of a text are empty or end with a line feed, so that other lines can follow them without running
- * together. The last line of a text may lack one.
+ * Whether more lines can be appended to `lines`, a piece of a text, without two lines running together. That is so if
+ * the piece is missing, empty or ends with a line feed, which the last line of a text may lack.
  */
 function isEnded(lines: string | null): boolean {
   return lines === null || lines === "" || lines.endsWith("\n");
 }
 
 /**
- * The value for the menu's choice "join", which resolves a conflict by keeping what all versions have there. For a
- * text, that is each version's lines, one version after the other, without versions that are repeated or unchanged. For
- * JSON, it is the first conflicting list, followed by the elements that only the other lists have. Undefined if there
+ * The value for the menu's choice "join", which resolves a conflict by combining what the versions have at that place.
+ * For a text, that is each version's lines, one version after the other, without versions that are repeated or
+ * unchanged. For conflicting JSON lists, it is a list with the elements of all of them, each once. Undefined if there
  * is nothing to join.
  */
 function together(part: Part, kind: MergeView["kind"]): string | undefined {

@@ -1,6 +1,6 @@
 /**
- * The two ways in which the user resolves a merge in the dialog: by choosing a value for each conflict, and in an
- * editor.
+ * The two ways in which the user of `kvorum resolve` completes the merge of a key's versions: by choosing a value for
+ * each conflict from a menu, or by editing the merged value in a text editor.
  */
 import {
   assembled,
@@ -40,8 +40,8 @@ export class Resolving {
   ) {}
 
   /**
-   * The dialog numbers the changes of a merge from 1. This returns the change whose number the user has typed, or
-   * undefined if the answer is no such number.
+   * The dialog of `kvorum resolve` numbers the changed fields, list elements or ranges of lines of a merge from 1. This
+   * returns the one whose number the user has typed, or undefined if the answer is no such number.
    */
   changeNamed(answer: string): Row | undefined {
     return /^\d+$/.test(answer) ? this.display.changes[Number(answer) - 1] : undefined;
@@ -102,8 +102,9 @@ export class Resolving {
   }
 
   /**
-   * Builds the merged value in which the change `row` has the typed `value`, so that this can be validated as part of a
-   * whole item. All other changed fields are left out, because they may still be unresolved.
+   * Builds the merged JSON value in which the changed field `row` has the `value` that the user has typed, so that this
+   * can be validated as part of a whole DynamoDB item. All other changed fields are left out, because they may still be
+   * unresolved.
    */
   #withOnly(row: Row, value: string): string {
     const { changes, merge } = this.display;
@@ -127,7 +128,9 @@ export class Resolving {
   }
 }
 
-/** The range of the changes' numbers for a menu, such as `1` or `1-4`. */
+/**
+ * The numbers that the user can type to select one of a merge's changes, as a menu shows them, such as `1` or `1-4`.
+ */
 export function numbersOf({ changes: { length } }: MergeDisplay): string {
   return length === 1 ? "1" : `1-${length}`;
 }

@@ -8,8 +8,8 @@ import type { Envelope, SiblingView } from "../../rest-client/envelope.js";
 
 export interface Shown {
   /**
-   * The versions that the user was shown together with the causal context, as far as they still exist, in the order in
-   * which they were listed.
+   * The key's current versions that a given causal context covers. These are the versions that the user saw when that
+   * context was printed, as far as they still exist. They keep the order of the key's siblings.
    */
   readonly siblings: readonly SiblingView[];
   /**
@@ -36,8 +36,9 @@ export function shownWith(
     const colon = dot.lastIndexOf(":");
     return (clock.get(dot.slice(0, colon)) ?? 0) >= Number(dot.slice(colon + 1));
   });
-  // Check that none of the versions that the user saw has been replaced since. The context's vector clock is the merge
-  // of their clocks. So they all still exist if each of its counters is reached by the clock of a version in `shown`.
+  // `isWhole` says whether all versions that the user saw still exist. The context's vector clock is the merge of their
+  // clocks. So they do if each of its counters is reached by the clock of a version in `shown`. A version that has been
+  // replaced leaves a counter that none of them reaches.
   const isWhole = [...clock].every(([actor, n]) => shown.some((sibling) => (sibling.clock[actor] ?? 0) >= n));
   return { siblings: shown, isWhole };
 }

@@ -17,8 +17,9 @@ const COLUMN_WIDTH_MAX = 60;
 const VALUE_LINES_MAX = 24;
 const VALUE_CHARS_MAX = 2000;
 /**
- * If the text of one of several siblings has more lines than this, their values are not put into the table's cells.
- * They are shown below the table with their differences marked, because a reader would no longer find those unaided.
+ * If a key's siblings are all text, and one of them has more lines than this, their values are not put into the cells
+ * of the table that shows them side by side. They follow below it with their differences marked, because these are hard
+ * to spot in long texts.
  */
 const CELL_LINES_MAX = 6;
 
@@ -27,7 +28,8 @@ const CELL_LINES_MAX = 6;
  * numbered from 1, as for `resolve --pick`. Long texts follow below the tables, with their differences marked.
  */
 export function siblingTables(siblings: readonly SiblingView[], width: number, colours: Colours): string {
-  // Each column has a border on its right; the labels have one on both sides.
+  // `room` is the width that is left for the siblings' columns, each with its right border. It excludes the first
+  // column, which has the rows' labels, and that column's two borders.
   const room = width - LABEL_WIDTH - 2;
   const perTable = Math.max(1, Math.min(siblings.length, Math.floor(room / COLUMN_WIDTH_MIN)));
   const columnWidth = Math.min(COLUMN_WIDTH_MAX, Math.max(COLUMN_WIDTH_MIN, Math.floor(room / perTable)) - 1);
@@ -94,8 +96,8 @@ function oneTable(
 }
 
 /**
- * Draws a table with borders, and with its first row in bold. The table library is not used, because it takes many
- * seconds to measure cells of many lines.
+ * Draws a table with borders, and with its first row in bold. `cli-table3`, which the other tables use, is avoided
+ * here, because it takes many seconds to measure cells of many lines.
  */
 function drawn(rows: readonly (readonly string[])[], widths: readonly number[], { bold }: Colours): string {
   const border = (left: string, between: string, right: string): string =>
@@ -170,8 +172,8 @@ function bytesPreview(base64: string): string {
 }
 
 /**
- * Indents JSON, but only if that changes nothing except white space, because parsing and printing would round a long
- * number.
+ * Indents a compact JSON object or array for display. The text is returned unchanged if parsing and printing it would
+ * not reproduce it exactly, as when a long number would be rounded.
  */
 function indented(json: string): string {
   if (!/^[{[]/.test(json) || nestingProblem(json) !== undefined) return json;

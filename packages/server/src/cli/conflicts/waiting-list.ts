@@ -1,6 +1,6 @@
 /**
- * The notes for a list that shows only the keys with conflicts to resolve, and leaves out those that merge
- * automatically.
+ * Tells the user how many keys are missing from a list that shows only the keys with conflicts to resolve, such as the
+ * keys whose siblings merge automatically.
  */
 import type { ConflictViews } from "@kvorum/core";
 import type { Cli } from "../cli.js";

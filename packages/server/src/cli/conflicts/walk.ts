@@ -136,7 +136,11 @@ class Walk {
     return step;
   }
 
-  /** Prints a conflict. Returns the display of its merge; undefined if only whole versions can be chosen. */
+  /**
+   * Prints a key's conflict: its cause, and the versions or their merge. Returns the merge's display, from which the
+   * user can then choose single values. Undefined if the versions cannot be merged, so that only a whole one can be
+   * chosen.
+   */
   #show(conflict: Conflict): MergeDisplay | undefined {
     const { reason, assigned } = conflict;
     const [last] = conflict.history;

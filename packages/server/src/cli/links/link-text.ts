@@ -6,7 +6,10 @@ import { asTyped } from "../parsing/examples.js";
 import { plural, printable, type Colours } from "../../terminal/output.js";
 import { columns } from "../../terminal/table.js";
 
-/** The table of links. The details of their states are too long for a column, so they follow the table. */
+/**
+ * Formats links to other clusters as a table, one per row. The details of their states, such as the keys that fail to
+ * replicate, are too long for a column, so they follow the table.
+ */
 export function linkTable({ colours, invocation }: Cli, links: readonly LinkStatus[]): string {
   const rows = links.map((link) => [
     printable(link.name),

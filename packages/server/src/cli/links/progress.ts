@@ -10,8 +10,9 @@ const LINE_MS = 3_000;
 export class SyncProgress {
   readonly #bar: ProgressBar;
   /**
-   * The number of keys that the link has sent or received during this wait, or since it connected if it has never been
-   * in sync. It is summed here, because the link's own counters restart at zero with each connection.
+   * The number of keys that the link has sent or received while `kvorum link wait` runs. For a link that has never been
+   * in sync, it also includes those from earlier on the current connection. It is summed here, because the link's own
+   * counters restart at zero with each connection.
    */
   #crossed = 0;
   #counted: number | undefined;
@@ -31,9 +32,9 @@ export class SyncProgress {
     const before = this.#counted ?? (syncedAt === null ? 0 : count);
     this.#crossed += count < before ? count : count - before;
     this.#counted = count;
-    // The bar's total is the highest sum so far of copied and remaining keys, and its progress is the share of that
-    // total which no longer remains. So keys that turn out to be on the other site already, and are never sent, count
-    // as progress too.
+    // The bar shows `1 - keysLeft / #mostLeft`, where `#mostLeft` is the highest total so far of copied and remaining
+    // keys. Progress is measured by what remains, so that keys which turn out to be on the other site already, and are
+    // never sent, count as progress too.
     this.#mostLeft = Math.max(this.#mostLeft, this.#crossed + keysLeft);
     if (state !== "syncing" && state !== "live") return this.tell(stateText(link));
     // `reason` says why the link is not up to date, such as a member that is down or keys that fail. Replication may
@@ -61,7 +62,7 @@ export class SyncProgress {
     }
     if (line === this.#last.line || (topic === this.#last.topic && atMs - this.#last.atMs < LINE_MS)) return;
     this.#last = { line, topic, atMs };
-    // A message without a share gets a line of its own even at a terminal, where the bar would truncate it.
+    // Remove the bar, and print the message as an ordinary line. Beside the bar, a long message would be truncated.
     this.clear();
     this.cli.say(line);
   }

@@ -11,9 +11,9 @@ import type { HttpReply, HttpRequest } from "../../rest-client/messages.js";
 import { tableNamed } from "../../rest-client/table-names.js";
 
 /**
- * How long the command waits for the response to a lock's write that has a timeout, such as a renewal, as a multiple of
- * that timeout. A running node responds when the timeout is over. The margin is small, so that after a silent node
- * there is time left to ask another before the lock expires.
+ * How long `kvorum lock` waits for the response to a write that has a timeout, such as a lock's renewal, as a multiple
+ * of that timeout. A running node responds at the latest when the timeout is over. The margin is small, so that if a
+ * node stays silent, there is time left to ask another before the lock expires.
  */
 const SILENCE_PER_TIMEOUT = 1.2;
 
@@ -58,9 +58,9 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
-      // Check the bucket again, because it may have been deleted while we waited for the lock. This write would then
-      // recreate it as eventually consistent. Only an empty bucket can be made strongly consistent, so nobody could
-      // take a lock in this one until the written key has expired.
+      // Before a write that creates the lock's key, make sure again that the bucket is strongly consistent. It may have
+      // been deleted while we waited for the lock, and this write would then recreate it as eventually consistent. Only
+      // an empty bucket can be converted, so nobody could take a lock in it until the written key has expired.
       if (ifVersion === undefined) await makeConsistent(api, bucket);
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
@@ -83,7 +83,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
       return expect(reply, 204, 412).status === 204;
     },
-    // 502 and 504 count as temporary, because a proxy sends them for a node that is down.
+    // Whether an error is temporary, so that the request is worth retrying. That includes 502 and 504, because a proxy
+    // sends them for a node that is down.
     isPassing: (error) => error instanceof ConnectionError || [429, 502, 503, 504].includes(statusOf(error)),
     isFinal: (error) => [401, 403].includes(statusOf(error)),
   };
@@ -94,8 +95,8 @@ function statusOf(error: unknown): number {
 }
 
 /**
- * Resolves like `work`, but rejects as soon as `signal` aborts. `work` then keeps running unobserved, so use this only
- * for requests that cannot acquire a lock: nobody would release it.
+ * Resolves like `work`, but rejects as soon as `signal` aborts. `work` is not cancelled then. So do not use this for a
+ * request that may acquire a lock: it could still succeed, and nobody would release that lock.
  */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
@@ -108,8 +109,9 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
 }
 
 async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
-  // The token may lack the permission to read the bucket's settings, and the lock is then tried anyway. If the bucket
-  // is not strongly consistent, its responses have no ETag, and `versionOf` fails the command.
+  // If the token may not read the bucket's settings, the check is skipped and the lock is tried anyway. Should the
+  // bucket not be strongly consistent, the command still fails later, because `versionOf` finds no ETag in its
+  // responses.
   const config = await api.bucket(bucket).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
   });

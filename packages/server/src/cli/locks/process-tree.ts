@@ -20,13 +20,14 @@ const ENDED_LOOK_MS = 50;
 export class ProcessTree {
   #child: ChildProcess | undefined;
   /**
-   * The start time of each descendant, by its process id. The time tells it from an unrelated process that gets the
-   * same id later, and must not be signalled.
+   * The start time of each descendant, by its process id. The system may reuse an id for an unrelated process, which
+   * must not be signalled, and which is recognized by its different start time.
    */
   #descendants = new Map<number, string>();
   /**
-   * The timer that records the child's descendants periodically, so that they can be signalled later. Once a parent has
-   * ended, as a shell does at Ctrl-C, the system no longer shows whose children they were.
+   * The timer that records the child's descendants periodically, so that they can be signalled later. Searching only
+   * when a signal is due would miss some: once a process has ended, as a shell does at Ctrl-C, the system no longer
+   * shows it as the parent of its children.
    */
   readonly #looking = setInterval(() => this.#look(), LOOK_MS).unref();
 

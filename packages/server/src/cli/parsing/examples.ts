@@ -129,7 +129,8 @@ const NAMED = String.raw`(?<![\w./-]|npx )kvorum (?=(?:${Object.keys(examples).j
 const QUOTED_OR_NAMED = new RegExp(String.raw`(?<= )'[^']*'(?:\\''[^']*')*|${NAMED}`, "g");
 
 /**
- * Messages name commands as `kvorum get`. This replaces that by what the user has to type, such as `npx kvorum get`.
+ * Messages and help examples name commands as `kvorum get`. This replaces the word `kvorum` in such commands by
+ * `invocation`, which is what this user has to type, such as `npx kvorum`. Arguments in single quotes stay unchanged.
  */
 export function asTyped(text: string, invocation: string): string {
   return text.replaceAll(QUOTED_OR_NAMED, (found) => (found.startsWith("'") ? found : `${invocation} `));

@@ -1,4 +1,6 @@
-/** The command line as a whole: its commands, and the messages for wrong arguments. */
+/**
+ * Builds the argument parser of `kvorum` from the modules of its commands, and words the errors for wrong arguments.
+ */
 import { Command, type CommanderError } from "commander";
 import { version } from "../../base/version.js";
 import type { Cli } from "../cli.js";
@@ -12,11 +14,11 @@ Exit codes: 0 done, 1 failed, 2 usage or configuration, 3 not found, 4 siblings,
 
 interface Group {
   readonly commands: readonly string[];
-  /** Loads the module of these commands, and adds them. */
+  /** Loads the module that defines `commands`, and registers them with the argument parser `program`. */
   readonly add: (program: Command, cli: Cli) => Promise<void>;
 }
 
-/** All commands, grouped by the module that defines them, in the order of the help text. */
+/** All commands, grouped by the module that defines them. Under each heading of the help, they appear in this order. */
 export const groups: readonly Group[] = [
   { commands: ["dev"], add: async (to, cli) => (await import("../commands/dev.js")).addDevCommand(to, cli) },
   {
@@ -133,8 +135,8 @@ const headings: Readonly<Record<string, readonly string[]>> = {
 const OTHERS = "Tools:";
 
 /**
- * Builds the command line's parser. If `asked` names the command that will run, only its module is loaded, because
- * loading all of them takes longer than most commands run.
+ * Builds the command line's parser. If `asked` names the command that will run, normally only that command's module is
+ * loaded, because loading all modules takes longer than most commands run.
  */
 export async function buildProgram(cli: Cli, asked?: string): Promise<Command> {
   const program = new Command("kvorum")

@@ -1,6 +1,6 @@
 /**
- * Normalizes the arguments of all commands as people type them, and refuses those that were corrupted because they are
- * not UTF-8.
+ * Makes all commands accept common ways of typing an argument, such as `~` in a path or a choice in upper case, and
+ * refuses arguments that are not valid UTF-8.
  */
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
@@ -12,8 +12,8 @@ import type { Io } from "../../terminal/io.js";
 const PATH = /[<[](dir|file|path|destination)[>\]]/;
 
 /**
- * Makes a command accept the choices of its options and arguments in upper or lower case, and `~` for the home
- * directory in those that take a single path.
+ * Makes a command accept arguments and options with fixed choices, and quorums such as `all`, in upper or lower case.
+ * Those that take a single path also accept `~` for the home directory.
  */
 export function takeAsTyped(command: Command, { env }: Io): void {
   for (const each of [...command.options, ...command.registeredArguments]) {

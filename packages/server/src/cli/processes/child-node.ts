@@ -22,7 +22,7 @@ export interface ChildNodePlan {
 
 export interface ChildNodeProcess {
   readonly command: string;
-  /** The arguments that come before those of the node's plan, such as the script and `start`. */
+  /** The arguments that all nodes share, such as the script and `start`. Each node's own arguments follow them. */
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -59,8 +59,9 @@ export class ChildNode {
     this.#child = spawn(node.command, [...node.args, ...plan.args], {
       env: node.env as NodeJS.ProcessEnv,
       stdio: ["pipe", "pipe", "pipe"],
-      // The node gets a process group of its own. Otherwise Ctrl-C would reach it directly, in addition to the stop
-      // that this process sends it, and a second signal ends a node at once instead of cleanly.
+      // The node gets a process group of its own, so that Ctrl-C reaches only this process, which then stops the node.
+      // Otherwise a node of `kvorum dev` would get both Ctrl-C and that command's SIGTERM, and a second signal ends a
+      // node at once instead of cleanly.
       detached: true,
     });
     this.#child.stdin.on("error", () => undefined);
@@ -88,8 +89,8 @@ export class ChildNode {
 
   /**
    * Stops the node cleanly by closing its stdin, which works only if it was started with `--exit-with-parent`. A signal
-   * is not used, because systemd may have signalled all processes of the service already, and a second signal would end
-   * the node at once.
+   * is not used, because systemd may have signalled all processes of the service already, and a node that gets a second
+   * signal exits at once instead of finishing its clean stop.
    */
   stop(): void {
     this.#child.stdin.end();
@@ -101,9 +102,10 @@ export class ChildNode {
 }
 
 /**
- * The seeds of the node at `index`, among all nodes that one command runs. Before there is a cluster, the first node
- * has none, and bootstraps it. Afterwards every node has the others as seeds, so that none of several nodes bootstraps
- * again, even if it has lost its data directory.
+ * The seeds (the addresses through which it joins) of the node at `index`, among all nodes that one command runs. Until
+ * the cluster is bootstrapped (`isFounded`), the first node has none, so it bootstraps the cluster, and the others join
+ * it. Afterwards each node has all others as seeds, so that one that has lost its data directory joins them instead of
+ * bootstrapping a second cluster.
  */
 export function seedsAmong(peers: readonly string[], index: number, isFounded: boolean): readonly string[] {
   if (isFounded) return peers.filter((_, other) => other !== index);

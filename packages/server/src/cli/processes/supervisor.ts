@@ -59,8 +59,8 @@ export class Supervisor {
   }
 
   /**
-   * Runs until the command is told to stop, or until all members have left their cluster. Returns "done" if all of them
-   * stopped cleanly.
+   * Runs the members until the command is told to stop, or until all of them have left their cluster. Returns the exit
+   * code for success if all that were still running then stopped cleanly.
    * @throws CliError if a member did not start, or ended for a reason that a restart cannot fix; the others are stopped
    * first
    */
