@@ -38,7 +38,7 @@ export interface ExportSummary {
 /**
  * Calls `onEntry` for each key with the prefix, in any order, except for keys with siblings that `options.siblings`
  * leaves out. Keys that are deleted during the export may be missing.
- * @throws CliError if a page or a value cannot be read: the export is then incomplete.
+ * @throws Error if a page or a value cannot be read: the export is then incomplete.
  */
 export async function exportAll(store: BulkStore, options: ExportOptions): Promise<ExportSummary> {
   const { prefix, concurrency, siblings: rule, onEntry } = options;

@@ -173,7 +173,10 @@ export async function persisting<T>(
   }
 }
 
-/** Whether a later attempt may succeed: the node was overloaded, stopping or unreachable, or had no quorum. */
+/**
+ * Whether a later attempt may succeed: the connection failed, or the status is 503 or 429, as when the node is
+ * overloaded, is stopping or has no quorum.
+ */
 function isPassing(error: unknown): boolean {
   if (error instanceof ConnectionError) return true;
   return error instanceof CliError && (error.problem.status === 503 || error.problem.status === 429);

@@ -1,7 +1,7 @@
 /**
- * Reads and changes the settings of the bucket that an import fills. The token may lack the permission to read them.
- * The import then goes on as for an eventually consistent bucket, without its early warnings about sort keys and merge
- * rules. But it can neither apply the input's settings nor store keys with siblings.
+ * Reads and changes the settings of the bucket that an import fills. If the token may not read them, the import treats
+ * the bucket as eventually consistent, and does not check sort keys and merge rules before it writes. It then fails if
+ * the input has settings to apply, and reports each key with siblings as failed.
  */
 import { nodeText } from "@kvorum/client/internal";
 import { notOrderedText } from "@kvorum/core/checks";

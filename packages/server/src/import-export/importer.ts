@@ -29,7 +29,10 @@ export interface ImportOptions {
    * siblings, an existing value stays as a sibling of the new one.
    */
   readonly blind: boolean;
-  /** The target bucket, which applies the input's settings, and knows whether it can store siblings and sort keys. */
+  /**
+   * The object that applies the input's settings to the target bucket, and knows whether that can store siblings and
+   * sort keys. A restore leaves it out, because it has already given the bucket the backup's settings.
+   */
   readonly bucket?: ImportedBucket;
   readonly onProgress?: (done: number, summary: ImportSummary) => void;
 }
@@ -233,8 +236,8 @@ class Importer {
   };
 
   #tooLarge(entry: ImportEntry): void {
-    // `#refusedBytes` is the size from which later values are not sent at all. So it gets the size of all the entry's
-    // siblings together: the server may have refused their sum, and still accept a value as large as one of them.
+    // Later values of at least `#refusedBytes` are not sent at all. That limit is lowered only to the size of all the
+    // entry's siblings together, because the server may have refused their sum, and still accept any one of them.
     const bytes = sizeOf(entry);
     this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
     const reason = `${bytes} bytes exceed the server's limit`;

@@ -85,10 +85,10 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 }
 
 /**
- * The text to store for an imported JSON value: `written` is its text in the input, and `value` the parsed result. The
- * text is compacted if it spans lines, or if compacting gives exactly what `JSON.stringify` prints. Otherwise, as with
- * 10.0 or a very long number, it is stored as written, so that a value which an export has copied into its line gets
- * the same bytes again. Either way, numbers keep their digits.
+ * The text to store for an imported JSON value: `written` is its text in the input, and `value` the parsed result. Its
+ * white space is removed if it spans lines, or if that gives exactly what `JSON.stringify` prints. A value on one line
+ * that `JSON.stringify` would spell differently, such as one with `10.0` or a very long number, is stored as written,
+ * so that an export and an import keep its bytes. Either way, numbers keep their digits.
  */
 function storedJson(written: string, value: unknown): string {
   const printed = JSON.stringify(value);
@@ -115,8 +115,8 @@ function decode(value: string, encoding: unknown): Buffer | string {
 }
 
 /**
- * The bucket settings in a line `{"settings":{…}}`; undefined for any other line. The line may have only some settings,
- * and the server validates their values.
+ * The bucket settings in a line `{"settings":{…}}`. Undefined if the line has other fields too, or names no known
+ * setting. It need not have all settings, and their values are validated later, by the server.
  */
 export function settingsOf(fields: Fields): BucketChange | undefined {
   const { settings } = fields;
@@ -143,7 +143,8 @@ export function settingsLine({
 }: BucketConfig): {
   readonly settings: BucketChange;
 } {
-  // `JSON.stringify` leaves out the settings that are undefined here.
+  // A setting that is undefined here is missing from the written line, so an import does not change it in the target
+  // bucket.
   const settings = {
     consistency: consistency === "consistent" ? consistency : undefined,
     ordered: ordered || undefined,
@@ -196,9 +197,9 @@ function versionFields(version: StoredValue, { bucketHasTtl = false, asText = fa
 }
 
 /**
- * Whether a value can be written into the line as JSON instead of as a string. The value must have the JSON content
- * type, and be an object or array on one line that is not nested too deeply. `import` must store the same bytes again
- * from that line, and `JSON.parse` in a user's script must not round any of its numbers.
+ * Whether an export can write a value into its line as JSON, instead of as a quoted string. The value must have the
+ * JSON content type, and be an object or array without line breaks that is not nested too deeply. Also, importing that
+ * line must give the same bytes again, and `JSON.parse` in a user's script must not round any of its numbers.
  */
 function fitsInLine({ value, encoding, contentType }: StoredValue): boolean {
   if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[][^\r\n]*[\]}]$/.test(value)) return false;

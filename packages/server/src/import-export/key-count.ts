@@ -11,12 +11,15 @@ import { join } from "node:path";
 const PARTS = 256;
 
 interface Part {
-  /** The buffer that collects this part's newest key hashes. Each 64-bit hash takes two 32-bit words. */
+  /**
+   * The buffer that collects the newest key hashes of this part, which is one of 256 ranges of hash values. Each 64-bit
+   * hash takes two 32-bit words.
+   */
   readonly block: Uint32Array;
   used: number;
   /**
-   * The buffers of key hashes that have filled up. Each is an offset in the temporary file, or the block itself if the
-   * file could not be written.
+   * The earlier contents of `block`, from each time that it was full. Each is given by its offset in the temporary file
+   * to which it was written, or is a copy in memory if that write failed.
    */
   readonly full: (number | Uint32Array)[];
 }

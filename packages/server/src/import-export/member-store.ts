@@ -32,8 +32,9 @@ const CONNECT_MS = 2_000;
  * restart.
  */
 const PATIENCE_MS = 20_000;
-/** How many values an export requests in one page. `LIST_MS` is the timeout of that request. */
+/** How many keys, with their values, an export requests in one page. */
 const VALUES_LISTED = 4_000;
+/** The timeout of a request for one page of keys with their values, in a bucket that is not ordered. */
 const LIST_MS = 10_000;
 /**
  * An import into an eventually consistent bucket reads each key before it writes it, to get the causal context that
@@ -179,8 +180,8 @@ export class MemberStore implements BulkStore {
       ttl: expires === null ? 0 : undefined,
       expires: expires ?? undefined,
       trace: this.#counts,
-      // The client copies this object, and sets these fields on the copy. They are declared here already, because
-      // adding a new field to the copy costs V8 about a microsecond.
+      // The client library copies this object, and sets the following fields on the copy. They are declared here
+      // already, because adding a new field to the copy costs V8 about a microsecond.
       timeoutMs: undefined,
       operationId: undefined,
       attempt: undefined,
@@ -188,8 +189,8 @@ export class MemberStore implements BulkStore {
   }
 
   /**
-   * Lists the bucket's keys, with the value of each key that has only one. Unless the bucket is ordered, the next page
-   * is prefetched while the caller handles the current one.
+   * Lists the bucket's keys, normally with their values. A key that has siblings comes without one, and must be read
+   * separately. Unless the bucket is ordered, the next page is prefetched while the caller handles the current one.
    */
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
     if (this.bucket.isOrdered) return yield* this.#items(prefix);
@@ -198,8 +199,8 @@ export class MemberStore implements BulkStore {
       const next: Promise<ValuePage> | undefined = this.#pageAfter(page, prefix);
       // Prevent an unhandled rejection: if the caller stops early, the prefetched page is never awaited.
       next?.catch(() => {});
-      // The client sends its requests at the end of a turn of the event loop. Without this pause, the prefetch would
-      // leave only after the caller has handled this page.
+      // The client library sends its requests at the end of a turn of the event loop. Without this pause, the prefetch
+      // would leave only after the caller has handled this page.
       await nextTurn();
       yield page.entries().map(({ key, value }) => ({ key, only: value && storedValue(value) }));
       page = await next;

@@ -1,5 +1,6 @@
 /**
- * Processes many items at the same time, but items with the same key one after the other, so that the last one wins.
+ * Processes many items at the same time, but items with the same key in their order. So if an import has a key twice,
+ * the later entry is written last.
  */
 
 /**

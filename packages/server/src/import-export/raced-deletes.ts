@@ -1,6 +1,6 @@
 /**
  * Finds the keys at which a delete is in conflict with an edit. Exports and restores copy only values, so the copy
- * loses that delete, and the command warns about those keys.
+ * loses that delete. A restore into a running cluster, and an export with `--siblings all`, warn about those keys.
  */
 import type { ConflictView } from "@kvorum/core";
 import type { KvorumApi } from "../rest-client/api.js";

@@ -16,22 +16,25 @@ export interface BulkBucket {
   readonly isOrdered: boolean;
   /**
    * Set by a restore into a running cluster: whether a write replaces a key's existing value, or keeps it and stores
-   * nothing. With either, a single value for an eventually consistent bucket is written only after a read of its key,
-   * even if the key is deleted, so that the write's causal context covers the key's tombstone. A write by a client that
-   * read the key earlier then merges with the restored value: an increment, for example, is added to the restored
-   * number (I971).
+   * nothing. If it is set, each key of an eventually consistent bucket is read before it is written, even one that
+   * seems to be new, because it may have a tombstone that the write's causal context must cover. A concurrent write by
+   * a client that read the key earlier then merges with the restored value: an increment, for example, is added to the
+   * restored number (I971).
    */
   readonly existing?: "replace" | "keep" | undefined;
   /**
    * Set by a restore into a bucket that validates its values by a schema or merge rules, to ask the node to skip that
-   * validation, because a backup may hold values that the bucket would refuse from a client. Skipping it needs the
-   * `configure` permission.
+   * validation, because a backup may hold values that the bucket would refuse from a client. The node ignores this
+   * request unless the token has the `configure` permission.
    */
   readonly skipsChecks?: true | undefined;
 }
 
 export interface Gathering {
-  /** Adds an entry to a batch. Returns false if the entry cannot be batched, and the caller must write it singly. */
+  /**
+   * Adds an entry to a batch. Returns false if the entry cannot be batched, and the caller must write it singly. With
+   * `blind`, the entry need not replace an existing value, so its key need not be new to the bucket.
+   */
   take(entry: ImportEntry, blind: boolean): boolean;
   /** Applies backpressure: resolves when there is room for further entries. */
   settled(): Promise<void>;
@@ -56,8 +59,8 @@ export interface BulkStore {
   /** The number of retries so far, over all requests. */
   readonly retries: number;
   /**
-   * The keys whose siblings were stored without their change records, because a record in the input did not match its
-   * value. Every difference between such siblings is a conflict.
+   * The keys whose siblings were stored without their change records, because one of the imported change records did
+   * not match its sibling's value. Without them, a merge reports every difference between the siblings as a conflict.
    */
   readonly withoutHistory: readonly ItemKey[];
   /**
@@ -67,10 +70,10 @@ export interface BulkStore {
    */
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
   /**
-   * Stores one key, with all of its versions or none, and replaces its existing value. In an eventually consistent
-   * bucket, that takes a read for the causal context, unless the key is known to be new. `blind` skips that read, and
-   * existing values then remain as siblings if the bucket keeps siblings. `BulkBucket.existing` can make it keep an
-   * existing value instead.
+   * Stores one key, and replaces its existing value. If the entry has siblings, they are stored in one atomic write. In
+   * an eventually consistent bucket, replacing takes a read for the causal context, unless the key is known to be new.
+   * `blind` skips that read, and existing values then remain as siblings if the bucket keeps siblings. If
+   * `BulkBucket.existing` is `keep`, a key that has a value is not written.
    */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
   /** Deletes a key. In an eventually consistent bucket, that removes the versions that a quorum read finds now. */
@@ -83,8 +86,9 @@ export interface BulkStore {
    */
   read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]>;
   /**
-   * The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if there is none: for example,
-   * the siblings conflict or are too large to merge, or the key was just deleted.
+   * The merge of a key's siblings by the bucket's rules. It lacks `expires`, which the caller computes from the
+   * siblings. Undefined if there is no merge: for example, the siblings conflict or are too large to merge, or the key
+   * was just deleted.
    */
   merged(key: ItemKey): Promise<StoredValue | undefined>;
   close(): Promise<void>;

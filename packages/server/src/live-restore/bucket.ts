@@ -16,8 +16,9 @@ import { persistently } from "./collection.js";
 import type { Collection, Described, Settings, Stored, WriteOptions } from "./collection.js";
 
 /**
- * The defaults of the two bucket settings that can be changed only while a bucket is empty, and never changed back. If
- * a restore needs any other change of them, it must delete the bucket and create it again.
+ * The defaults of the two bucket settings that can be changed only while a bucket is empty, and never back to the
+ * default. If a restore must change one in a bucket that has keys, or back to its default, it deletes the bucket and
+ * creates it again.
  */
 const PLAIN: Settings = { consistency: "available", ordered: false };
 
@@ -72,8 +73,8 @@ export class Bucket implements Collection {
     let latest: ImportSummary | undefined;
     const source = async function* (): AsyncGenerator<readonly SourceItem[]> {
       for await (const page of pages) {
-        // Send no further page once a write has failed. That write was retried already, and the remaining writes would
-        // probably fail for the same reason.
+        // Send no further page once a write has failed. Temporary errors were retried already, so the remaining writes
+        // would probably fail for the same reason.
         if (latest?.failed[0] !== undefined) return;
         yield page.map((stored) => ({ entry: entryOf(stored, to), progress: 1 }));
       }

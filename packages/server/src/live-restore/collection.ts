@@ -31,10 +31,10 @@ export interface Stored extends ItemKey {
 
 export interface WriteOptions {
   /**
-   * What a restore does with a value that the live bucket or table (the target) already has: replace it or keep it.
-   * `unexpected` says that a new restore without `--replace` has found the target empty, and that the target has
-   * another name than in the backup (`--as`). Keys are then written as by an import, which replaces values, but may
-   * skip the read of a key that it knows to be new.
+   * What a restore does with a value that the live bucket or table already has: replace it or keep it. `unexpected`
+   * means that there should be no such value, because the restore fills an empty bucket or table under a new name
+   * (`--as`), without `--replace`. A bucket is then written as by an import, which replaces values, but saves the read
+   * of each key that it knows to be new.
    */
   readonly existing: "replace" | "keep" | "unexpected";
   readonly onWritten: (count: number) => void;
@@ -67,8 +67,9 @@ export interface Collection {
   write(keys: AsyncIterable<readonly Stored[]>, to: Described, options: WriteOptions): Promise<readonly Rejected[]>;
   delete(keys: AsyncIterable<readonly Stored[]>, from: Described): Promise<void>;
   /**
-   * Applies the settings that must wait until all keys are written. It turns a table's change stream on or off, because
-   * a stream that was turned on earlier would report all restored items as new.
+   * The last step of a restore, after all keys are written. For a table, it turns the change stream on or off, and
+   * waits a while for the indexes to be built. A stream that was turned on earlier would report all restored items as
+   * new. For a bucket, it does nothing.
    */
   finish(wanted: Settings, say: (line: string) => void): Promise<void>;
 }
@@ -111,7 +112,7 @@ export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all
 export async function hasKeys(api: KvorumApi, { bucket }: Described): Promise<boolean> {
   const ask = (cursor?: string): Promise<KeyPage> => persistently(() => api.keys(bucket, { limit: 1, cursor }));
   let page = await ask();
-  // A page may be empty although later pages have keys, so continue to the last one.
+  // A page may be empty although later pages have keys, so continue until a page has one or the listing ends.
   while (page.keys.length === 0 && page.cursor !== null) page = await ask(page.cursor);
   return page.keys.length > 0;
 }

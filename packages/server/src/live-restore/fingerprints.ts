@@ -15,9 +15,9 @@ export const standings = { missing: 1, different: 2, equal: 3 } as const;
 export type Standing = (typeof standings)[keyof typeof standings];
 
 /**
- * The layout of a slot in the hash table that has a fingerprint of each key in a backup, in 32-bit words: three for the
- * key's hash, two for the hash of its values, and one for the result of its comparison with the live data
- * ({@link standings}), which is 0 in a free slot.
+ * How many 32-bit words the hash of a key takes in a slot of the {@link Fingerprints} table. A slot has `WORDS` words:
+ * that hash, the hash of the key's values from the offset `VALUES`, and at `STANDING` the result of comparing the key
+ * with the live data ({@link standings}), which is 0 in a free slot.
  */
 const KEY_WORDS = 3;
 const VALUES = 3;

@@ -31,8 +31,8 @@ export function changesNothing({ added, overwritten, deleted, settings }: Plan):
 }
 
 /**
- * Describes a restore's plan for the operator, with one line for each changed setting and for each non-zero count of
- * keys.
+ * Describes a restore's plan for the operator, as lines of text: whether the bucket or table is created or recreated,
+ * which settings change, and how many keys are added, overwritten, deleted, kept and skipped.
  */
 export function planLines(target: Collection, plan: Plan, replaces: boolean): string[] {
   const { noun, unit } = target;

@@ -37,8 +37,9 @@ export interface Plan extends Counts {
   /** The number of values in the backup that have expired since it was taken. They are not restored. */
   readonly expired: number;
   /**
-   * The keys that have a value in conflict with a delete in the backup, unless the live bucket or table already has the
-   * same values and is not recreated. A restore copies only the value and not the delete, so it warns about them.
+   * The keys at which the backup has a value in conflict with a delete. A restore copies only the value and not the
+   * delete, so it warns about them. A key is left out if its values have expired, or if the live bucket or table
+   * already has the same values and is not recreated.
    */
   readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
@@ -111,9 +112,9 @@ export class Sync {
     const to = await target.prepare(this.original.settings);
     const { added, overwritten, deleted, unchanged } = plan;
     let counts: Counts = { added, overwritten, deleted, unchanged };
-    // Compare the live keys with the backup again in three cases: if clients may have written while the user was asked
-    // for confirmation, if the bucket's settings have just been changed, which can reveal siblings that were hidden, or
-    // if keys must be deleted, because the plan has only their number and not their names.
+    // Compare the live keys with the backup again in three cases. Clients may have written while the user was asked for
+    // confirmation. Settings may just have been changed, and a bucket that is no longer last-write-wins can show
+    // siblings that it hid before. Or keys must be deleted, and the plan has only their number and not their names.
     if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
       counts = this.#noCounts();
       const what = `${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`;
@@ -156,8 +157,8 @@ export class Sync {
   }
 
   /**
-   * Reads the whole backup into `#fingerprints`, as hashes of its keys and values, with which the live keys are then
-   * compared. Returns how many of its values have expired.
+   * Reads the backup's copy of the bucket or table into `#fingerprints`, as hashes of its keys and values, with which
+   * the live keys are then compared. Returns how many of its values have expired, and were left out.
    */
   async #readSource(): Promise<number> {
     let expired = 0;

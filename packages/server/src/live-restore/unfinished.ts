@@ -11,12 +11,14 @@ import { persistently, type Collection } from "./collection.js";
 const note = z.object({
   /** The name of the bucket or table in the backup. */
   source: z.string(),
-  /** The name of the backup. `cluster` is the id of the cluster that it was taken from. */
+  /** The name of the backup that is being restored. */
   backup: z.string(),
+  /** The id of the cluster that the backup was taken from. */
   cluster: z.string(),
   /**
-   * Whether the interrupted restore had `--replace`. If it had not, the bucket or table was empty when it began. Only
-   * such a restore may be continued without `--replace`, although there are keys by now.
+   * Whether the interrupted restore had `--replace`. If it had not, the bucket or table was empty when it began, so the
+   * keys that it has now may all come from that restore. A repeated command then needs no `--replace`, which is
+   * otherwise required if there are keys.
    */
   replaces: z.boolean(),
 });

@@ -1,8 +1,8 @@
 /** `--boolean`: turns a cell of a table into `true` or `false`. */
 
 /**
- * The cells that `--boolean` reads as true, and below as false. They include the words that spreadsheets write in the
- * most common languages, and PostgreSQL's `t` and `f`.
+ * The cells that `--boolean` reads as true. They include the words that spreadsheets write in the most common
+ * languages, and PostgreSQL's `t`.
  */
 const TRUE = /^(?:true|t|yes|y|1|wahr|ja|vrai|oui|verdadero|verdadeiro|vero|waar|s[ií])$/i;
 const FALSE = /^(?:false|f|no|n|0|falsch|nein|faux|non|falso|onwaar|nee)$/i;

@@ -21,8 +21,8 @@ const HEAD_BYTES = 1024 * 1024;
 const PIECE_BYTES = 256 * 1024;
 /**
  * An import collects {@link HEAD_BYTES} of its input before it begins to parse. If no data arrives for this long after
- * a complete JSON line, it begins with what it has. So a program that pipes in a line only now and then has its lines
- * imported without that wait.
+ * a complete JSON line, it begins with what it has. Otherwise the lines of a program that pipes one in only now and
+ * then would not be stored until they add up to that size.
  */
 const PAUSE_MS = 1_000;
 

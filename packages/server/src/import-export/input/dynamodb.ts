@@ -28,7 +28,8 @@ function typeOf(value: unknown): string | undefined {
 }
 
 /**
- * Converts an item's attributes to JSON text. Fields are sorted by name, since DynamoDB returns them in any order.
+ * Converts an item's attributes to plain JSON text. DynamoDB returns them in any order, so they are sorted by name, and
+ * equal items get the same order of fields.
  * @throws TypeError for an attribute that DynamoDB would not write
  */
 export function plainJson(attributes: Fields): string {

@@ -36,8 +36,8 @@ export function fieldText(json: string, name: string): string | undefined {
 }
 
 /**
- * Removes white space and needless escapes from JSON text, so that texts which differ only in their formatting become
- * equal. White space within strings is kept, and so is the spelling of numbers.
+ * Removes white space and needless escapes from JSON text, so that an import stores a value without the input's
+ * formatting. White space within strings is kept, and so is the spelling of numbers.
  */
 export function compact(json: string): string {
   let result = "";

@@ -104,7 +104,7 @@ export class JsonReader {
 
   /**
    * Throws if a different DynamoDB item with the same key was seen in the current chunk of the input. A table has each
-   * primary key once, so the user must have left the table's sort key out of `--key`, and the items would overwrite
+   * primary key once, so the user has probably left the table's sort key out of `--key`, and the items would overwrite
    * each other.
    */
   #refuseTwin(key: string, value: string, line: number): void {

@@ -27,8 +27,8 @@ const objectWith = (part: string): string => String.raw`\{(?:[^{}"]|${part})*\}`
  */
 const OBJECT = objectWith(`${STRING}|${objectWith(`${STRING}|${objectWith(STRING)}`)}`);
 /**
- * The pattern of one field that the response of a DynamoDB scan has in addition to `Items`. Recognizing such a response
- * must allow for them, because `jq -S` and some SDKs write them before `Items`.
+ * The pattern of any one of the fields that the response of a DynamoDB scan has beside `Items`. It is needed to
+ * recognize such a response, because `jq -S` and some SDKs write these fields before `Items`.
  */
 const BESIDE_ITEMS = String.raw`"(?:Count|ScannedCount)"\s*:\s*\d+|"(?:ConsumedCapacity|LastEvaluatedKey|NextToken|\$metadata)"\s*:\s*(?:null|${STRING}|${OBJECT})`;
 const ITEMS = String.raw`"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*(?:${BESIDE_ITEMS}))|\{\s*${STRING}\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")`;
@@ -176,7 +176,10 @@ class JsonDocuments implements JsonSplitter {
     else if (character === '"') this.#isInString = false;
   }
 
-  /** Processes one character that is not inside a string, and returns whether it ends a record. */
+  /**
+   * Tracks the nesting depth for one character that is neither white space nor inside a string. Returns whether it is
+   * the bracket or brace that closes a record.
+   */
   #step(character: string): boolean {
     if (this.#depth === 0) {
       if (character !== (this.recordDepth === 1 ? "[" : "{")) {

@@ -3,8 +3,9 @@
 export type DecimalMark = "." | ",";
 
 /**
- * Builds the pattern of a number with this decimal mark and these thousands separators. It also accepts the minus sign
- * U+2212, which spreadsheets may write.
+ * Builds the pattern of a number with the decimal mark `mark`. `groups` is empty, or an alternative pattern for the
+ * digits before that mark, with thousands separators. The result also accepts the minus sign U+2212, which spreadsheets
+ * may write.
  */
 const patternOf = (mark: string, groups: string): RegExp =>
   new RegExp(`^([-+\u2212]?)(?=${mark}?\\d)(\\d*${groups})(?:${mark}(\\d*))?(e[-+]?\\d+)?$`, "i");

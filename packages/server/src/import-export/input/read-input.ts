@@ -21,8 +21,8 @@ export interface InputOptions extends TypedColumns {
   /** Receives warnings about the input, each worded to continue a sentence that begins with the input's name. */
   readonly onNote?: (note: string) => void;
   /**
-   * How many bytes are collected from the start of the input before any are parsed. Tests lower it, and
-   * `recordCharsMax`, to reach those limits with small inputs.
+   * How many bytes are collected from the start of the input before any are parsed. Tests lower it, so that a small
+   * input is parsed in several chunks.
    */
   readonly headBytes?: number;
   readonly recordCharsMax?: number;
@@ -38,7 +38,7 @@ const BAD_RECORDS_MAX = 20;
  * Parses the input of an import chunk by chunk, and yields the items of each chunk as one array. Their `progress`
  * counts the bytes that were read from `source`.
  * @throws InputError if the input cannot be read any further. No item of the chunk with the problem is yielded. The
- * first chunk normally has 1 MiB, so nothing of a smaller input is stored then.
+ * first chunk normally has 1 MiB, so such an error in a smaller input is found before anything is stored.
  */
 export async function* readInput(
   source: AsyncIterable<Buffer>,

@@ -1,7 +1,8 @@
 /**
- * Reads an import's input twice: first only to find errors, and then to import it. So an error near its end does not
- * leave a part of it stored. `readTwice` parses everything in the first pass, and is used with `--numeric` or
- * `--boolean`. `readChecked` verifies only the text encoding, and is used for all other regular files.
+ * Reads an import's input twice: first only to find errors, and then to import it. An error that the first pass finds,
+ * even near the end, stops the import before anything is stored. `readTwice` parses everything in that pass, and is
+ * used with `--numeric` or `--boolean`. Without those options, a regular file goes through `readChecked`, whose first
+ * pass finds only errors in the compression and the text encoding.
  */
 import { createReadStream } from "node:fs";
 import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";

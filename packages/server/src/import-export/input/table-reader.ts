@@ -223,7 +223,8 @@ export class TableReader {
     const widest = rows.toSorted((a, b) => b.names.length - a.names.length || a.at - b.at);
     const fitting = widest.filter(({ names }) => !this.#columnsIn(names).includes(-1));
     // Of the rows that have the needed column names, the header is the first with more than one cell. A later row may
-    // be data that happens to contain such a name, and a row with one cell may be a title.
+    // be data that happens to contain such a name. A row with one cell may be a title, and is taken only if no other
+    // fits.
     const first = Math.min(...fitting.filter(({ names }) => names.length > 1).map(({ at }) => at));
     const header = fitting.find(({ at }) => at === first) ?? fitting[0];
     if (header !== undefined) return header;

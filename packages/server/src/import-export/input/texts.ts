@@ -10,9 +10,10 @@ export interface TextPiece {
 }
 
 /**
- * Yields the input as text. It is read as UTF-16 if its first bytes are a byte order mark or Latin letters in that
- * encoding, and otherwise in `encoding`.
- * @throws InputError for bytes that are invalid in that encoding. Guessing another one could store wrong characters.
+ * Yields the input as text. It is read as UTF-16 if it begins with that encoding's byte order mark, or with two Latin
+ * letters that each have a zero byte. Otherwise it is read in `encoding`.
+ * @throws InputError for bytes that are invalid in the chosen encoding. Guessing another one could store wrong
+ * characters.
  */
 export async function* textsOf(
   source: AsyncIterable<Buffer>,

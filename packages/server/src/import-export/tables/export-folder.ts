@@ -14,8 +14,8 @@ import { InputError } from "../input/input-error.js";
 const SUMMARY = "manifest-summary.json";
 const FILES = "manifest-files.json";
 /**
- * The names of data files. Hidden files are excluded, because macOS puts a `._NAME` beside each file in archives and on
- * other file systems.
+ * The names of an export's data files. Hidden files are excluded, because macOS puts a metadata file `._NAME` beside
+ * each file when it writes an archive, or to a file system other than its own.
  */
 const DATA_FILE = /^[^.].*\.json(\.gz)?$/;
 

@@ -9,7 +9,10 @@ import { isObject } from "../input/json-parts.js";
 import { splitterFor, type JsonSplitter } from "../input/json-splitters.js";
 import { textsOf } from "../input/texts.js";
 
-/** One record of the input. `json` is the item's text, unless `problem` says why the record is not an item. */
+/**
+ * One record of a table's import. `json` is the item's text. It is empty if `problem` says why the record cannot be
+ * imported.
+ */
 export interface InputItem {
   readonly line: number;
   readonly json: string;

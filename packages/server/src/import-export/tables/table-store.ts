@@ -17,8 +17,8 @@ export interface Refused {
 }
 
 /**
- * A batch is sent when it has this many items or characters. Even with a last item of the largest size, it stays below
- * the server's limit for a batch.
+ * A batch of a table's items is sent when it has `BATCH_ITEMS` items or `BATCH_CHARS` characters of JSON. The latter is
+ * far below the server's limit for the size of a batch, because the last item may add several megabytes.
  */
 const BATCH_ITEMS = 500;
 const BATCH_CHARS = 1024 * 1024;
@@ -40,9 +40,10 @@ export class TableStore {
   }
 
   /**
-   * Whether `name` is that of a DynamoDB table, of a bucket, or of both. Any name without a table that the token may
-   * see counts as a bucket, and so does a possible bucket's name if too few members respond to look for the table.
-   * Finding "both" needs the permission to list buckets. Without it, the result is "table".
+   * Whether `name` is that of a DynamoDB table, of a bucket, or of both. The result is "bucket" if there is no such
+   * table, or the token may not see it. It is also "bucket" if too few members respond to look for the table, unless
+   * the list of buckets shows that none has the name. If the token may not list the buckets, "both" is reported as
+   * "table".
    */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {

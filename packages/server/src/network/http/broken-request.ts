@@ -1,6 +1,6 @@
 /**
- * Responds to requests that Node.js could not parse as HTTP, or that did not arrive in time. Node.js creates no
- * response object for them, so the response is written directly to the socket.
+ * Responds to requests that Node.js could not parse as HTTP, or that did not arrive in time. Node.js reports such an
+ * error with only the socket and no response object, so the response is written directly to the socket.
  */
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";

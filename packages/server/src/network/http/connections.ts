@@ -13,10 +13,11 @@ import { Hangup, MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/co
 
 const POLL_MS = 10;
 /**
- * The bytes of memory that Node.js uses for an open connection, and for a pipelined request that has not begun
- * (measured, rounded up).
+ * The bytes of memory that Node.js uses for an open connection (measured, rounded up). They count toward the memory
+ * limit for HTTP connections.
  */
 export const CONNECTION_BYTES = 16 * 1024;
+/** The bytes of memory that Node.js uses for a pipelined request that has not begun (measured, rounded up). */
 export const WAITING_REQUEST_BYTES = 4 * 1024;
 
 /**
@@ -70,9 +71,9 @@ export class Connections {
    */
   #reasonsToLeave = 0;
   /**
-   * When the last request of a client began, on the monotonic clock. A node that is about to stop waits until this is a
-   * while ago (see {@link leave}). Requests that the metrics do not count, such as health checks, scrapes and watches,
-   * do not set it.
+   * When the last request of a client began, on the monotonic clock. {@link leave} uses it to tell when clients have
+   * stopped sending requests, so that the node can stop. Requests that the metrics do not count, such as health checks,
+   * scrapes and watches, do not set it.
    */
   askedAtMs = 0;
 
@@ -191,8 +192,8 @@ export class Connections {
   }
 
   /**
-   * Fails the requests that are still running, so that their clients get an error that says why, before their
-   * connections are closed.
+   * For a node that is stopping: fails the requests that are still running, so that their clients get an error that
+   * says why, before their connections are closed.
    */
   giveUp(): void {
     for (const { running } of this.#open.values()) running?.giveUp();
@@ -261,7 +262,10 @@ export class Connection {
    */
   outlivesServer = false;
   readonly hangup = new Hangup();
-  /** The request of this connection that has begun and has no response yet. */
+  /**
+   * The request of this connection that has begun and has no response yet. Through it, the server fails that request at
+   * a shutdown, or takes it out of the request queue when the client half-closes the connection.
+   */
   running: { giveUp(): void; waitNoLonger(): void } | undefined;
 
   constructor(
@@ -294,8 +298,8 @@ export class Connection {
   }
 
   /**
-   * Records whether the node is waiting for the client to send more of the request. The client's speed is measured only
-   * during such a wait, and slow clients are disconnected first when memory is short.
+   * Records whether the node is waiting for the client to send more, or is itself working on the request. While it
+   * waits, the client's speed is measured, because slow clients are disconnected first when memory is short.
    */
   expects(isMore: boolean): void {
     this.account.wait(isMore ? "peer" : "node", this.clock.monotonicMs());
@@ -321,8 +325,8 @@ export class Connection {
       response.write(body.subarray(at - PIECE_BYTES, at), next);
     };
     this.#isWriting = true;
-    // If the client half-closes the connection, Node.js sends only the bytes that it already has. So it must get the
-    // whole rest of the body before it handles that event.
+    // If the client half-closes the connection (the event `end`), Node.js sends only the bytes that were already
+    // written to the response. So `finish` must write the whole rest of the body before Node's own listener runs.
     this.socket.prependListener("end", finish);
     next();
   }

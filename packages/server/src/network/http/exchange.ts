@@ -23,9 +23,9 @@ export interface Arrival {
   /** The operation's name in the metrics; undefined if the request is not counted there, like a health check. */
   readonly operation: Operation | undefined;
   /**
-   * Whether the request is for a single key. Such requests are started together with others that arrive at about the
-   * same time, so that they share their messages to other members, and their responses are sent together too
-   * (request-groups.ts).
+   * Whether the request is a plain read or write of one key or DynamoDB item, such as a get, put or delete. Such
+   * requests are started together with others that arrive at about the same time, so that they share their messages to
+   * other members, and their responses are sent together too (request-groups.ts).
    */
   readonly isGrouped: boolean;
 }
@@ -90,11 +90,14 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   readonly operation: Operation | undefined;
   readonly #isGrouped: boolean;
   readonly #startedMs: number;
-  /** The request's ID in the log: what the client sent as `X-Request-Id`, or a generated one. */
+  /**
+   * The request's ID in the log: what the client sent as `X-Request-Id` if that is safe to log, or else a generated
+   * one.
+   */
   readonly id: string;
   /**
-   * How long the handler's start was delayed, if the request had to wait in the process's queue of requests, and
-   * otherwise 0. That time counts toward its timeout.
+   * How long the request has waited before its handler could do its work: in the process's queue of requests, and in
+   * further waits that an API adds here, such as that for cluster metadata. That time counts toward its timeout.
    */
   waitedMs = 0;
   /**
@@ -160,10 +163,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, the handler of a request that may write. If the request may have waited while this process was paused,
-   * the node first catches up on what it has missed. It then refuses the request as `overloaded` if the client has
-   * disconnected, or a bucket was deleted meanwhile. Otherwise the write could take effect long after the client's call
-   * has ended (I1142).
+   * Runs `step`, the handler of a request that may write. A request that may have waited while this process was paused
+   * could take effect long after the client's call has ended (I1142). So for such a request, the node first fetches the
+   * cluster metadata that it has missed. It then refuses the request as `overloaded` if the client has disconnected, or
+   * a bucket was deleted meanwhile.
    */
   unlessLate({ attempts }: Pick<NodeApi, "attempts">, step: () => void): void {
     let isWaiting = false;
@@ -299,14 +302,15 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * Runs `step`, which processes a body of `bytes` bytes, once there is memory for that, or else responds with
-   * `overloaded`. While it is parsed and sent to the owners, a body takes several times its size, so only a few large
-   * ones are processed at once (I490). A body no larger than the limit for one value never waits. Unless it is small,
-   * it can still be refused because the whole process is near its memory limit.
+   * `overloaded`. While it is parsed and sent to the owners, a body takes several times its size, so only a few bodies
+   * above `valueBytesMax` are processed at once (I490), and the others wait. A smaller body never waits. With or
+   * without a wait, all but the smallest bodies are refused while the whole process is near its memory limit.
    */
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
     if (bytes <= limits.valueBytesMax) return this.#runIfAdmitted(bytes, step);
-    // A compressed body comes here twice, before and after it is inflated. The second reservation replaces the first.
+    // The DynamoDB API calls this twice for a compressed body, before and after it inflates that. The second
+    // reservation replaces the first.
     this.#turn?.release();
     this.#turn = new Reservation(bodies, {
       wantedBytes: () => bytes,
@@ -341,9 +345,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Sends the response, and adds the content length to `headers`. `body` is undefined only for a status that never has
-   * one. `result` is the outcome's name in the metrics and the log. If a large body does not fit into the connections'
-   * memory, the client gets the error `overloaded` instead. Does nothing if the request has its response already.
+   * Sends the response, and adds the length of `body`, if there is one, to `headers`. `result` is the outcome's name in
+   * the metrics and the log. If a large body does not fit into the memory limit for HTTP connections, the client gets
+   * the error `overloaded` instead. Does nothing if the request has its response already.
    */
   send(status: number, headers: OutgoingHttpHeaders, body: Uint8Array | undefined, result = "ok"): void {
     if (!this.#open) return;
@@ -375,8 +379,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Streams a response that is too large for memory, as fast as the client reads it. Calls `done` at the end, also if
-   * the client disconnects or stops reading.
+   * Streams a response, such as a backup or an endless stream of events, as fast as the client reads it. Calls `done`
+   * at the end, also if the client disconnects, or if nothing could be sent for `httpReceiveTimeoutMs`.
    */
   stream(headers: OutgoingHttpHeaders, body: Readable, done: () => void): void {
     const { response, api } = this;
@@ -438,9 +442,9 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Whether a response now would precede a body that cannot simply be skipped: the request is incomplete, and its body
-   * is chunked or larger than a value, or the client is waiting for permission to send it. The connection is then
-   * closed after the response.
+   * Whether the client may still send so much of its body that the connection cannot be reused after a response now.
+   * That is so if the request is incomplete, and its body is chunked or larger than `valueBytesMax`, or if the client
+   * is waiting for permission to send it (`Expect: 100-continue`).
    */
   #isStillTalking(): boolean {
     const { complete, headers } = this.request;

@@ -3,14 +3,14 @@ import { ampleMemory, limits, type MemoryLimits } from "@kvorum/core";
 
 export type HttpLimits = MemoryLimits & { readonly [Name in keyof typeof limits]: number } & {
   /**
-   * How many bytes of the memory for HTTP connections those from one IP address may hold, while other addresses need
-   * some.
+   * How many bytes of memory the HTTP connections from one IP address may hold together. They may hold more, but are
+   * then closed if connections from other addresses need the memory.
    */
   readonly httpShareBytesMax: number;
   /**
    * With a small memory budget, a large request might never fit into `httpBytesMax`, the limit for all HTTP connections
-   * together. So one connection at a time may exceed that limit, until all together hold this many bytes. It is 0 if
-   * `httpBytesMax` is large enough for every request.
+   * together. So one large connection at a time is exempt from that limit, as long as all connections, including that
+   * one, hold at most this many bytes. It is 0 if `httpBytesMax` has its full size, and no exemption is needed.
    */
   readonly httpOverdraftBytesMax: number;
 };

@@ -21,7 +21,7 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
   /**
    * Whether requests through a reverse proxy are accepted, which is the case if the node requires tokens or runs with
-   * `--insecure`. Otherwise a proxy would expose an unprotected node to other machines, and may then reach only the
+   * `--insecure`. On any other node, a proxy would expose unprotected data to other machines. So it may reach only the
    * health checks and the endpoint for links.
    */
   readonly allowsProxies?: () => boolean;
@@ -92,8 +92,8 @@ export class Origins {
       if (isOwn(origin, host) || route.startsWith("/assets/")) return undefined;
       // The origin differs from `Host`, but a proxy may have replaced `Host`, so the page may still be the node's own
       // console. The browser confirms that with `Sec-Fetch-Site`, but only over HTTPS and on loopback. Elsewhere the
-      // header `Kvorum-Path` proves it: a page of another origin needs a preflight to send that header, and no
-      // preflight allows it.
+      // proof is the header `Kvorum-Path`, which the console sends: a page of another origin needs a CORS preflight to
+      // send that header, and the node never allows it in one.
       const page = URL.parse(origin);
       if (page !== null && (site !== undefined || headers["kvorum-path"] !== undefined)) {
         // To prevent DNS rebinding (see `#isKnown`), the page's host name must be one by which clients may address this

@@ -20,7 +20,10 @@ export interface ReadPlan {
    * `source` gives an estimate.
    */
   readonly eachBytesMax: number;
-  /** The response is full at this size, and no further read begins. */
+  /**
+   * The size in bytes at which the response is full. Once the values that were read add up to it, no further read
+   * begins.
+   */
   readonly answerBytesMax: number;
   /**
    * The request's deadline, on the monotonic clock. The request waits for memory for at most half of the time until
@@ -64,8 +67,8 @@ export class RequestReads implements Applicant {
   #answerBytes = 0;
 
   /**
-   * `isAwaited` returns whether the client is still waiting for the response. If it is not by the time that the memory
-   * is granted, no read begins.
+   * `isAwaited` returns whether the client is still waiting for the response. If the client has gone by the time that
+   * the memory is granted, no read begins.
    */
   constructor(
     private readonly room: ReadRoom,
@@ -75,7 +78,10 @@ export class RequestReads implements Applicant {
     this.#reservation = new Reservation(room, this);
   }
 
-  /** Resolves when the next read may begin, or must be left out. */
+  /**
+   * Asks whether the request's next read may begin, and resolves when that is decided. The first call reserves the
+   * request's memory, and waits for it for at most half of the time until the deadline.
+   */
   turn(): Promise<Turn> {
     return new Promise((resolve) => {
       this.#turns.push(resolve);
@@ -86,9 +92,9 @@ export class RequestReads implements Applicant {
   }
 
   /**
-   * Reports that a read has returned `bytes`. The request keeps `keptBytes` of them in memory, and they add
-   * `answerBytes` to its response. Returns false if there is no memory for them. The request must then drop them, and
-   * no further read begins.
+   * Reports that a read has returned a value of `bytes` bytes, from which the size of later values is estimated.
+   * `keptBytes` is the memory that the request keeps for that value, and `answerBytes` what it adds to the response.
+   * Returns false if there is no memory for it. The request must then drop the value, and no further read begins.
    */
   got(bytes: number, keptBytes = bytes, answerBytes = keptBytes): boolean {
     this.#arrivedBytes += bytes;
@@ -111,9 +117,9 @@ export class RequestReads implements Applicant {
   }
 
   /**
-   * Runs `call` as the request's only read, and reports its whole result to {@link got} as kept. The result is returned
-   * even if it then exceeds the memory. Returns undefined, without calling `call`, if the read may not begin, as when
-   * no memory could be reserved for it.
+   * A shortcut for a request that makes only one read: waits for memory, runs `call`, and counts the size of its result
+   * as used memory. The result is returned even if it turns out not to fit. Returns undefined, without running `call`,
+   * if the read may not begin, as when no memory could be reserved for it.
    */
   async once<T>(call: () => Promise<T>, bytesOf: (result: T) => number): Promise<T | undefined> {
     if ((await this.turn()) !== "go") return undefined;

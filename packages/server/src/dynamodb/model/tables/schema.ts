@@ -15,7 +15,7 @@ const PROJECTED_MAX = 100;
 const listed = (named: readonly { readonly AttributeName: string }[]): string =>
   `[${named.map(({ AttributeName }) => AttributeName).join(", ")}]`;
 
-/** The first of the names that occurs twice. */
+/** The first name in the list that repeats an earlier one. Undefined if all are different. */
 export function repeated(names: readonly string[]): string | undefined {
   const seen = new Set<string>();
   return names.find((name) => seen.size === seen.add(name).size);

@@ -52,8 +52,8 @@ export function checkUpdate(request: UpdateTable): void {
 }
 
 /**
- * For an UpdateTable with several changes: Amazon's error message if it does not allow them in one request, and
- * otherwise undefined.
+ * For an UpdateTable with several changes: if Amazon does not allow those changes in one request, its error message.
+ * Otherwise undefined.
  */
 function clashIn(request: UpdateTable): string | undefined {
   const { StreamSpecification: stream, WarmThroughput: warm, GlobalSecondaryIndexUpdates: updates } = request;

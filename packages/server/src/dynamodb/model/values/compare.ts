@@ -72,8 +72,8 @@ export function equalItems(a: Item | undefined, b: Item | undefined): boolean {
 }
 
 /**
- * Results about large maps, lists and sets are cached, such as their names or a hash set of their elements. With up to
- * this many entries they are not, because going through the entries again is cheaper.
+ * A map, list or set with more entries than this is large enough to cache what is computed from it, such as a map's
+ * attribute names or a hash set of a list's elements. For a smaller one, going through the entries again is cheaper.
  */
 export const FEW = 16;
 const manyNames = new WeakMap<Item, readonly string[]>();

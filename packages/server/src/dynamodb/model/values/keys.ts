@@ -1,4 +1,7 @@
-/** The values of keys: which ones a key may have, and the texts under which they are stored in order. */
+/**
+ * Validates the values of DynamoDB's key attributes, and encodes them as texts that sort like the values. Items and
+ * index entries are stored under those texts.
+ */
 import { invalid, invalidParameter, itemMismatch } from "../errors.js";
 import { PARTITION_KEY_BYTES_MAX, SORT_KEY_BYTES_MAX } from "../limits.js";
 import { numberOfSortable, sortableNumber } from "./number.js";
@@ -10,7 +13,10 @@ export interface KeyAttribute {
   readonly type: KeyType;
 }
 
-/** A table has one HASH attribute and at most one RANGE attribute; a global index has up to four of each. */
+/**
+ * The attributes of a partition key (`hash`) and of a sort key (`range`). A table has one of the first kind and at most
+ * one of the second. A global index has up to four of each.
+ */
 export interface KeySchema {
   readonly hash: readonly KeyAttribute[];
   readonly range: readonly KeyAttribute[];

@@ -62,7 +62,7 @@ export function readItem(json: unknown, allowance = new Allowance(ITEM_BYTES_MAX
 
 export function checkAttributeName(name: string): void {
   if (name === "") throw invalid("Empty attribute name");
-  // A UTF-16 unit takes at most three bytes, so short names need not be measured.
+  // A UTF-16 unit takes at most three bytes in UTF-8, so short names need not be measured.
   if (name.length * 3 > ATTRIBUTE_NAME_BYTES_MAX && Buffer.byteLength(name) > ATTRIBUTE_NAME_BYTES_MAX) {
     throw invalid(`Attribute name is too large, must be less than ${ATTRIBUTE_NAME_BYTES_MAX + 1} bytes`);
   }

@@ -1,7 +1,7 @@
 /**
- * DynamoDB's values, in the JSON form of its protocol. Values of these types are canonical (`read.ts` makes them so):
- * numbers have no exponent and no needless zeros, binaries are padded base64, and sets are sorted. Attributes keep the
- * order in which they came.
+ * The types of DynamoDB's attribute values, in the JSON form of its protocol. All code may assume that such a value is
+ * canonical, as `read.ts` makes it: numbers have no exponent and no needless zeros, binaries are padded base64, and
+ * sets are sorted. The attributes of an item or a map are not sorted.
  */
 import { own, setOwn } from "../json.js";
 
@@ -46,10 +46,10 @@ export const isKeyType = (type: ValueType): type is KeyType => type === "S" || t
 
 export const isSetType = (type: ValueType): type is SetType => type === "SS" || type === "NS" || type === "BS";
 
-/** The text of an `S`, `N` or `B`. */
+/** The text of a string (`S`), of a number (`N`), or of a binary value in base64 (`B`). */
 export const scalarOf = (value: KeyValue): string => value.S ?? value.N ?? value.B ?? "";
 
-/** The members of a set. */
+/** The members of a set of any type. Undefined if the value is not a set. */
 export const membersOf = (value: AttributeValue): readonly string[] | undefined => value.SS ?? value.NS ?? value.BS;
 
 export const bytesOf = (base64: string): Buffer => Buffer.from(base64, "base64");
