@@ -6,8 +6,9 @@ import { performance } from "node:perf_hooks";
 
 const MEASURED_MS = 100;
 /**
- * The length of the next measurement of the event loop's utilization, if nobody has asked for the figure for a while.
- * It is short, because the figure for that quiet time says nothing about the requests that arrive now.
+ * The event loop's utilization is measured from one call that asks for it to a later one. After a long gap between
+ * calls, the result mostly describes that quiet time, and not the load that has just begun. So it is used only for this
+ * long, and then measured again.
  */
 const AFTER_PAUSE_MS = 10;
 

@@ -70,9 +70,9 @@ export class WebClients {
   }
 
   /**
-   * Closes the clients' WebSockets. Call this after the node has stopped, so that each client is first told which of
-   * its requests was the last that the node has read, like the clients on the peer port (I1043). The client then knows
-   * that its later requests had no effect.
+   * Closes the clients' WebSockets. Each client is first told which of its requests was the last that the node has
+   * read, so it knows that its later requests had no effect (I1043). Call this after the node has stopped, so that the
+   * node's last responses are still sent.
    */
   close(done: () => void): void {
     if (this.#network === undefined) done();
@@ -97,8 +97,8 @@ export class WebClients {
       (options, _, stats) => new WebConnection(stream, options, handler, stats),
     );
     connection.outlivesServer = true;
-    // Until the client has sent its greeting, the first frame, the connection is marked as waiting for the client. So
-    // it is among the first to be closed when memory is short.
+    // Until the client has sent its greeting, the first frame, the connection is marked as waiting for the client. A
+    // client that is slow to greet is then among the first to be disconnected when memory is short.
     connection.expects(true);
   }
 
@@ -131,8 +131,8 @@ export class WebClients {
         helloTimeoutMs: limits.webClientWaitMs,
         idleTimeoutMs: limits.webClientIdleMs,
         lingerMs: limits.webClientLingerMs,
-        // The network's timeout for writing a whole response is off, because `PieceStream` has its own for each
-        // WebSocket message.
+        // The network's timeout for a client that reads nothing is off, because `PieceStream` has its own for the
+        // writing of each WebSocket message.
         stallTimeoutMs: Infinity,
       },
       // Unlike the peer port's handler, this one has no `challenge`, which asks a member to prove that it has the

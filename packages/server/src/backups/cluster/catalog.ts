@@ -1,6 +1,7 @@
 /**
  * The catalog of a backup (design/formats/backup.md): a JSON file that lists what the backup contains, and is written
- * last. It describes each file of each member as a list of pieces, most of which were stored by earlier backups.
+ * last. It describes each file of each member as a list of byte ranges (pieces), each stored as one file in the
+ * destination, by this backup or by an earlier one.
  */
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -30,9 +31,9 @@ const piece = z.strictObject({
    */
   encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
   /**
-   * The version of the piece's file, made of its ETag or modification time, as the destination listed it when the
-   * checksum was last known to be right (`ListedFile.stamp`; it is no hybrid timestamp). While it stays the same, the
-   * piece is taken to be intact, and is not read unless `--verify` asks for that. Catalogs have this from format 2 on.
+   * The ETag or modification time that the destination listed for the piece's file when its checksum was last known to
+   * be right. While the listing shows the same, the piece is taken to be intact, and checking the backup does not
+   * download it, except with `--verify`. Catalogs have this from format 2 on.
    */
   stamp: z.string().optional(),
 });
@@ -57,7 +58,10 @@ const wholeFile = piece
   .transform(({ name, id, ...only }): StoredFile => ({ name, id, bytes: only.bytes, pieces: [only] }));
 const membersWith = <File extends z.ZodType>(each: File) =>
   z.array(z.strictObject({ name: z.string().min(1), files: z.array(each) })).min(1);
-/** Partitions that have the same owners. */
+/**
+ * A group of `count` partitions whose data was on the same members. A backup's catalog lists such groups, from which it
+ * can be told whether a backup that lacks members still has enough replicas of each partition.
+ */
 const partitionGroup = z.strictObject({
   count: z.int().positive(),
   /**
@@ -87,8 +91,8 @@ const backup = z.strictObject({
   order: z.int().positive().optional(),
   cluster: z.string(),
   /**
-   * The name of the member that the backup command reached at its `--url`. `kvorum restore DIR` and
-   * `kvorum check --data DIR` work on that member by default.
+   * The name of the member that the backup command reached at its `--url`. Given the destination's directory,
+   * `kvorum restore DIR` and `kvorum check --data DIR` work on that member by default.
    */
   via: z.string().optional(),
   /** The public keys for which the files are encrypted; none if they are not. */

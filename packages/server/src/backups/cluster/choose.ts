@@ -6,18 +6,17 @@ import type { Judged, Place, Trouble } from "./place.js";
 
 export interface Wish {
   /**
-   * Use the newest backup up to this time, in ms since the epoch, that has enough replicas of each partition and shows
-   * one moment (see `orFlawed` for when there is none). A backup of exactly this time is used even if it is `torn` or a
-   * `fragment`, as long as it has a member to restore.
+   * Use the newest backup up to this time, in ms since the epoch, that has enough replicas of each partition and whose
+   * snapshots show one moment (see `orFlawed` for when there is none). A backup of exactly this time need not meet
+   * those two conditions, as long as one of its members can be restored.
    */
   readonly at?: number | undefined;
   /** Fail if there is no backup of exactly the time `at`, instead of using an older one. */
   readonly isExact?: boolean;
   readonly cluster?: string | undefined;
   /**
-   * Allows a flawed backup if none is rated `whole` or `partial`, where the search would otherwise fail. It then uses
-   * the newest whose snapshots are not of one moment (`torn`), or else the newest with too few replicas of some
-   * partitions (`fragment`).
+   * Allows a flawed backup if there is no other, where the search would otherwise fail. It then uses the newest whose
+   * snapshots are not of one moment (`torn`), or else the newest with too few replicas of some partitions (`fragment`).
    */
   readonly orFlawed?: boolean;
 }
@@ -27,8 +26,8 @@ export interface Found {
   /** The backups that are newer than `found` and could not be used, newest first, each with the reason. */
   readonly skipped: readonly Trouble[];
   /**
-   * If the destination also has backups of other clusters: the newest backup of each that is rated `whole` or
-   * `partial`, so that the user can be told that `found` may be of the wrong cluster. Empty if the caller has named a
+   * If the destination also has backups of other clusters: the newest of each that has enough replicas and shows one
+   * moment, so that the user can be told that `found` may be of the wrong cluster. Empty if the caller has named a
    * backup or a cluster.
    */
   readonly others: readonly Judged[];

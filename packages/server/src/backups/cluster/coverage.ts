@@ -1,6 +1,6 @@
 /**
- * Rates how completely a backup covers its cluster's data. Choosing, pruning and the exit codes all use this one rating
- * (I500).
+ * Rates how completely a backup covers its cluster's data. The same rating decides which backup a restore chooses,
+ * which old backups may be deleted, and the exit codes of the backup commands (I500).
  */
 import type { Backup, PartitionGroup } from "./catalog.js";
 
@@ -26,7 +26,7 @@ export interface Coverage {
   readonly state: State;
   /**
    * The number of all partitions, of those with too few replicas in the backup (`short`), and of those with none
-   * (`absent`). Not set for a backup with all members or none, or for a catalog of format 1.
+   * (`absent`). Not set for a backup with all members or none, or in the oldest catalog format, which lists no owners.
    */
   readonly partitions?: { readonly all: number; readonly short: number; readonly absent: number };
 }
@@ -59,7 +59,10 @@ export function partitionGroups(
   return [...groups.values()];
 }
 
-/** Rates a backup, given that only the files of the members in `present` can be restored. */
+/**
+ * Rates how complete a backup is, given that only the files of the members in `present` can be restored. If its
+ * snapshots are not of one moment (`paused` is false), it is `torn` at best.
+ */
 export function coverageOf(backup: Backup, present: readonly string[]): Coverage {
   const coverage = ownersIn(backup, present);
   return backup.paused === false && isGood(coverage.state) ? { ...coverage, state: "torn" } : coverage;
@@ -69,8 +72,8 @@ function ownersIn({ members, missing, partitions }: Backup, present: readonly st
   const lacking = members.length + missing.length - present.length;
   if (lacking === 0) return { state: "whole" };
   if (present.length === 0) return { state: "lost" };
-  // A catalog of format 1 does not list the partitions' owners. This assumes the default of three replicas, with which
-  // a backup may lack any one member.
+  // The oldest catalog format does not list the partitions' owners. So this assumes the default of three replicas, with
+  // which a backup may lack any one member.
   if (partitions === undefined) return { state: lacking === 1 ? "partial" : "fragment" };
   const counts = { all: 0, short: 0, absent: 0 };
   for (const { count, holders, needed } of partitions) {

@@ -52,8 +52,8 @@ export class FolderStore implements BackupStore {
   }
 
   async list(folder: string): Promise<readonly ListedFile[]> {
-    // Each directory is read by a call of its own, because another process may remove one meanwhile, and the others
-    // must still be listed.
+    // This recurses itself instead of using the option `recursive` of `readdir`. Another process may remove a
+    // subdirectory meanwhile, and the other subdirectories must still be listed.
     const entries = (await readdir(join(this.place, folder), { withFileTypes: true }).catch(unlessGone)) ?? [];
     const listed = entries.map(async (entry): Promise<readonly ListedFile[]> => {
       const name = join(folder, entry.name);

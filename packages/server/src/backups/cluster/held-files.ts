@@ -23,7 +23,10 @@ export class HeldFiles {
   static readonly none = new HeldFiles("", []);
   readonly #files: ReadonlyMap<string, StoredFile>;
 
-  /** `from` is the name of the backup whose catalog lists these pieces. */
+  /**
+   * `from` is the name of the backup whose catalog lists `files`. Before the new backup reuses them, it checks that
+   * this backup has not been pruned meanwhile.
+   */
   private constructor(
     readonly from: string,
     files: readonly StoredFile[],
@@ -32,9 +35,10 @@ export class HeldFiles {
   }
 
   /**
-   * Collects the stored pieces that a new backup can reuse, from the newest of `backups` that includes the member. A
-   * file's pieces are taken from its start, up to the first that cannot be restored, whose problem is added to
-   * `faults`, or up to the number that `piecesToKeep` allows so that the file does not become too fragmented.
+   * Collects the stored byte ranges (pieces) that a new backup can reuse, from the newest of `backups` that includes
+   * the member. A file's pieces are taken from its start, and end before the first that cannot be restored; a message
+   * about that one is added to `faults`. `piecesToKeep` may end them earlier, so that the file does not become too
+   * fragmented.
    */
   static async of(place: Place, backups: readonly Cataloged[], member: string, faults: string[]): Promise<HeldFiles> {
     const newest = backups.findLast(({ backup }) => backup.members.some(({ name }) => name === member));
@@ -45,8 +49,8 @@ export class HeldFiles {
     for (const file of files) {
       const pieces: Piece[] = [];
       for (const piece of file.pieces.slice(0, kept.get(file))) {
-        // A catalog of format 1 has no checksum with which to verify an encrypted file, so that file is not reused, and
-        // the member sends it again.
+        // The oldest catalog format has no checksum with which to verify an encrypted file in the destination, so that
+        // file is not reused, and the member sends it again.
         if (newest.backup.recipients.length > 0 && piece.encrypted === undefined) break;
         const fault = await place.faultOf(piece, newest.backup);
         if (fault !== undefined) {
@@ -92,8 +96,9 @@ export class HeldFiles {
   }
 
   /**
-   * The stored pieces that supply the bytes which the member has left out at the start of a file.
-   * @throws BrokenBackupError if those bytes do not match the pieces that the destination has
+   * The stored byte ranges (pieces) of earlier backups that hold the bytes which the member has left out at the start
+   * of a file. The new backup's catalog lists them in place of those bytes.
+   * @throws BrokenBackupError if the member has left out something other than what the destination has
    */
   leftOutOf({ name, id, isHeld, heldBytes }: StreamedFile): Piece[] {
     const file = this.#files.get(name);

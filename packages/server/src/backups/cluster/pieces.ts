@@ -7,8 +7,8 @@
 
 /**
  * The most separately stored byte ranges (pieces) that a growing file may consist of in a backup. Each incremental
- * backup adds one, and each costs a request in a restore. At this number, the next backup uploads the file's later
- * pieces again, as a single one.
+ * backup that finds the file longer adds one, and each costs a request in a restore. At this number, the next backup
+ * uploads some or all of them again, as a single piece.
  */
 export const PIECES_MAX = 100;
 /**
@@ -27,7 +27,9 @@ export const SPARE_BYTES = 16 * 1024 * 1024;
 
 interface Pieced {
   readonly bytes: number;
-  /** Set only for a closed file, which never changes again. */
+  /**
+   * The id of a closed file, which never changes again. Undefined for any other, such as a segment that still grows.
+   */
   readonly id?: string | undefined;
   readonly pieces: readonly { readonly bytes: number }[];
 }
@@ -53,8 +55,8 @@ export function piecesToKeep(files: readonly Pieced[]): ReadonlyMap<Pieced, numb
  * How many of the first pieces (stored byte ranges) of a growing file the next backup reuses. Below {@link PIECES_MAX}
  * pieces, that is all. At that limit, the later pieces are uploaded again as a single one. Replacing all of them each
  * time would upload the file's start again and again, and replacing only a few would soon reach the limit again. So
- * this picks the position with the lowest ratio of bytes to upload to the fourth power of the pieces saved. In
- * simulations of steady and of bursty writers, that power uploaded each byte about three times at most.
+ * this picks the position with the lowest ratio of bytes to upload to the fourth power of the pieces saved. With that
+ * power, the simulated backups in pieces.test.ts upload at most four times the bytes that were written.
  */
 function ofOpenFile({ bytes, pieces }: Pieced): number {
   if (pieces.length < PIECES_MAX) return pieces.length;

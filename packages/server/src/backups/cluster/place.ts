@@ -34,7 +34,7 @@ export interface Trouble {
   readonly why: string;
 }
 
-/** A backup together with its rating, based on which of its files can be restored now. */
+/** A backup, with how complete it is (`state`) if only the members whose files are intact now are counted. */
 export interface Judged extends Cataloged, Coverage {
   /**
    * The members that can be restored now: none of their files was found to be gone, damaged, unreadable or archived.
@@ -128,8 +128,8 @@ export class Place implements Catalogs {
    */
   readonly #checksums = new Map<string, Promise<string>>();
   /**
-   * The paths of the stored files that could not be read. The next backup tries them again, and does not reuse that
-   * failure.
+   * The paths of the stored files that could not be read. The next backup of this process takes over the cached
+   * checksums, except for these files, so that it tries to read them again.
    */
   readonly #unread = new Set<string>();
   /**
@@ -213,8 +213,9 @@ export class Place implements Catalogs {
   }
 
   /**
-   * Why a piece of `backup` cannot be restored, as a message: its file is gone, archived, unreadable or damaged.
-   * Undefined if no problem is found. The file is downloaded only if its checksum is not known yet.
+   * Checks one stored byte range (piece) of `backup`, and returns a message if it cannot be restored: its file is gone,
+   * archived, unreadable or damaged. Undefined if no problem is found. The file is downloaded only if its checksum is
+   * not known yet.
    */
   async faultOf(piece: Piece, backup: Backup): Promise<string | undefined> {
     const { stored } = piece;
@@ -228,7 +229,7 @@ export class Place implements Catalogs {
     const known = backup.recipients.length === 0 ? piece : piece.encrypted;
     const bytes = known?.bytes ?? encryptedBytes(piece.bytes, backup.recipients.length);
     if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
-    // A catalog of format 1 has no checksum for an encrypted file, so only its size can be checked.
+    // The oldest catalog format has no checksum of a file after encryption, so only its size can be checked.
     if (known === undefined) return undefined;
     const checksum = this.#checksums.get(stored) ?? this.#checksumOf(stored);
     this.#checksums.set(stored, checksum);

@@ -1,4 +1,4 @@
-/** Removes the old backups of a cluster, and the pieces that only they needed. */
+/** Removes the old backups of a cluster, and the files in the destination that only they needed. */
 import { piecesOf, removeBackup, storedBy, timeOf } from "./catalog.js";
 import { coverageOf, isAtLeast, type State } from "./coverage.js";
 import { readCatalogs, type Cataloged, type Place } from "./place.js";
@@ -40,11 +40,10 @@ export function prunes(retention: Retention): boolean {
 }
 
 /**
- * Whether any retention rule keeps the backup that began at `at`, in milliseconds since the epoch. `newer` has the
- * times of the newer backups that are kept and are at least as complete (`State` in coverage.ts), so that an incomplete
- * backup never displaces a complete one. `keep` keeps this backup if there are fewer of those than its count.
- * `keepHourly` and `keepDaily` keep it if those fall in fewer hours or days than the rule's count, and none falls in
- * this backup's.
+ * Whether any retention rule keeps the backup that began at `at`, in ms since the epoch. `newer` has the times of the
+ * newer backups that are kept and are at least as complete. Each rule keeps one backup for each of a number of periods:
+ * hours, days, or, for `keep`, single backups. It keeps this one if `newer` covers fewer periods than that number, and
+ * not this backup's period.
  */
 function isKept(at: number, newer: readonly number[], retention: Retention): boolean {
   return rules.some((rule) => {
@@ -55,9 +54,9 @@ function isKept(at: number, newer: readonly number[], retention: Retention): boo
 
 /**
  * Removes each backup of `cluster` that no retention rule keeps, with the files that only it needs, and returns how
- * many backups it has removed. Without any rule, it removes nothing. A backup is only displaced by a newer one that is
- * rated at least as well, so that incomplete backups do not push out complete ones (I962). Backups of other clusters
- * stay, and so do those whose catalogs cannot be read.
+ * many backups it has removed. Without any rule, it removes nothing. A backup is only displaced by newer ones that are
+ * at least as complete (`State` in coverage.ts), so that incomplete backups do not push out complete ones (I962).
+ * Backups of other clusters stay, and so do those whose catalogs cannot be read.
  */
 export async function pruneBackups(place: Place, cluster: string, retention: Retention): Promise<number> {
   if (!prunes(retention)) return 0;

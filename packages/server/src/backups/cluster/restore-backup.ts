@@ -1,7 +1,7 @@
 /**
  * Creates data directories from a backup in a {@link BackupStore}, for one member or for all. The restore fails if a
- * downloaded piece does not match its checksum in the catalog. A member that rejoins its running cluster gets an empty
- * directory, for which nothing is downloaded.
+ * downloaded file does not match its checksum in the backup's catalog. A member that rejoins its running cluster gets
+ * an empty directory, for which nothing is downloaded.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
 import { basename, join } from "node:path";

@@ -52,7 +52,7 @@ export async function needsOf(store: BackupStore, { path }: Note): Promise<reado
 
 /**
  * Removes the note with which a running backup or restore has protected files from pruning. Errors are ignored: the
- * credentials may lack the permission to delete, and a note that stays only delays the pruning of those files by a day.
+ * credentials may lack the permission to delete, and pruning disregards a note once it is a day old.
  */
 export async function removeNote(store: BackupStore, { path }: Note): Promise<void> {
   await store.remove(path).catch(() => undefined);

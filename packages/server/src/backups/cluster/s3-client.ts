@@ -23,8 +23,9 @@ export interface S3Settings {
   /** The certificate authorities to trust, in PEM format, from `AWS_CA_BUNDLE`. */
   readonly ca: string | undefined;
   /**
-   * Whether the AWS configuration files are read. False if the environment has the credentials and names no profile, so
-   * that an endpoint in those files cannot direct requests with these credentials to another server.
+   * Whether the endpoint and the region may come from the AWS configuration files. False if the environment has the
+   * credentials and names no profile, so that an endpoint in those files cannot direct requests with these credentials
+   * to another server.
    */
   readonly readsProfile: boolean;
   /** The environment, from which HTTPS_PROXY, HTTP_PROXY and NO_PROXY are read. */
@@ -39,7 +40,10 @@ const CONNECT_MS = 10_000;
  */
 const SILENCE_MS = 300_000;
 
-/** Reads the settings from the AWS environment variables. @throws ConfigError that names the invalid variable */
+/**
+ * Reads the settings from the AWS environment variables.
+ * @throws ConfigError if the endpoint is not an HTTP or HTTPS URL, or the CA bundle has no readable certificate
+ */
 export function s3SettingsOf(env: Readonly<Record<string, string | undefined>>): S3Settings {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env;
   const { AWS_SESSION_TOKEN: sessionToken, AWS_CA_BUNDLE: bundle } = env;

@@ -48,14 +48,14 @@ export class S3Store implements BackupStore {
   readonly #bucket: string;
   readonly #prefix: string;
   /**
-   * The names of the files in Intelligent-Tiering that were not archived when this process last asked S3. While such a
-   * file is too young for S3 to archive it, that request is not repeated.
+   * The names of the files in S3's storage class Intelligent-Tiering that this process has asked S3 about, and found
+   * not archived. While such a file is too young for S3 to archive it, that request is not repeated.
    */
   readonly #unarchived = new Set<string>();
   #settings: S3Settings;
   #client: Promise<S3Client> | undefined;
 
-  /** @throws ConfigError that names the AWS environment variable which is invalid */
+  /** @throws ConfigError if the endpoint or the CA bundle in the AWS environment variables is invalid */
   constructor(
     readonly place: string,
     { bucket, folder }: { readonly bucket: string; readonly folder: string },
@@ -74,10 +74,11 @@ export class S3Store implements BackupStore {
       const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
       await this.#send("PUT", name, async (client) => {
         const body = createReadStream(path);
-        // A bucket with Object Lock refuses uploads without `ContentMD5`.
+        // An S3 bucket with Object Lock refuses uploads without `ContentMD5`.
         const about = { ContentLength: bytes, ContentMD5: md5, ContentType: "application/octet-stream" };
         const command = new PutObjectCommand({ ...this.#object(name), ...about, Body: body });
-        // With this header the request's signature covers its body, which a bucket policy may require.
+        // With the header `x-amz-content-sha256`, the request's signature covers its body, which the policy of the S3
+        // bucket may require.
         command.middlewareStack.add(
           (next) => (args) => {
             (args.request as { headers: Record<string, string> }).headers["x-amz-content-sha256"] = sha256;

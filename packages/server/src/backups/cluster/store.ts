@@ -15,8 +15,8 @@ export interface ListedFile {
    */
   readonly askIfArchived?: (() => Promise<boolean>) | undefined;
   /**
-   * A text that changes whenever the file is written again, made from its ETag or its modification time. If the
-   * destination gives neither, this is undefined, and the file must be read to know that it is unchanged.
+   * A text that changes whenever the file is written again, made from the ETag and the modification time that the
+   * destination lists. If it lists neither, this is undefined, and the file must be read to know that it is unchanged.
    */
   readonly stamp?: string | undefined;
 }

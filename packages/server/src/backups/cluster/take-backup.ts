@@ -45,8 +45,8 @@ export interface BackupOptions {
   readonly store: BackupStore;
   readonly cluster: string;
   /**
-   * The name of the member that the backup command reached at its `--url`. `kvorum restore DIR` and
-   * `kvorum check --data DIR` work on that member by default.
+   * The name of the member that the backup command reached at its `--url`. Given the destination's directory,
+   * `kvorum restore DIR` and `kvorum check --data DIR` work on that member by default.
    */
   readonly via?: string;
   readonly members: readonly BackupSource[];
@@ -64,40 +64,48 @@ export interface BackupOptions {
   /** The destination as it was after this process's last backup, so that its catalogs need not be downloaded again. */
   readonly earlier?: Place | undefined;
   /**
-   * Set if the caller can try the backup again. If the members then fail to take their snapshots at one moment, or a
-   * reachable member takes none, the backup stores nothing and throws {@link MissedMomentError}. Without it, such a
-   * flawed backup is stored.
+   * Set if the caller can try the backup again. If the members then fail to take their snapshots at one moment, a
+   * reachable member takes none, or a member has joined that `members` lacks, the backup stores nothing and throws
+   * {@link MissedMomentError}. Without it, such a flawed backup is stored.
    */
   readonly canRepeat?: boolean;
 }
 
 export interface TakenBackup {
-  /** The destination after the backup. `taken` is the new backup, as it was read back from there. */
+  /**
+   * The destination's catalogs and files, as they were listed after the backup. `taken` is the new backup among them.
+   */
   readonly place: Place;
   readonly taken: Judged;
   /**
-   * One message for each stored piece of an earlier backup that this one wanted to reuse, but found gone, damaged,
-   * unreadable or archived.
+   * One message for each file whose stored bytes this backup wanted to reuse from an earlier one, but found gone,
+   * damaged, unreadable or archived.
    */
   readonly faults: readonly string[];
-  /** The total size of the pieces that this backup has uploaded, before encryption. */
+  /** How many bytes this backup has uploaded, before encryption. What it reuses from earlier ones does not count. */
   readonly newBytes: number;
 }
 
 /**
  * A member is left out of a backup if its snapshot begins to arrive more than this long after the members were asked
- * for theirs. That bounds the time between the snapshots. Members keep a tombstone for at least `operationMemoryMs`. If
- * one member's snapshot were from before a delete, and the others' from after its tombstone was removed, a restore
- * would bring the key back.
+ * for theirs. That bounds the time between snapshots that the members take independently. If one member's were from
+ * before a delete, and the others' from after its tombstone was removed, a restore would bring the key back. The limit
+ * is half of the time for which members keep the tombstone of a delete that has an idempotency key.
  */
 const SPREAD_MS_MAX = limits.operationMemoryMs / 2;
 
-/** No member could be backed up, or the backup could not be read back. */
+/**
+ * A run of `kvorum backup` has left no usable backup: no member could be backed up, or what was written to the
+ * destination cannot be read back.
+ */
 export class NoBackupError extends Error {
   override readonly name = "NoBackupError";
 }
 
-/** The members' snapshots would not show one moment. Nothing was stored, and the caller may try again. */
+/**
+ * The members could not all take their snapshots for a backup at one moment. Nothing was stored, and the caller may try
+ * again.
+ */
 export class MissedMomentError extends Error {
   override readonly name = "MissedMomentError";
 }
@@ -105,7 +113,8 @@ export class MissedMomentError extends Error {
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { store, cluster, via, recipients, partitions, verify = false, earlier } = options;
   const before = await Place.read(store, { verify, earlier });
-  // Verify every backup of the cluster now, so that the pruning afterwards also knows which of them are damaged.
+  // Read and check the files of every backup of the cluster now. The results are cached, so that the pruning after this
+  // backup does not count a damaged backup as a replacement for an older one.
   if (verify) for (const each of before.backups) if (each.backup.cluster === cluster) await before.judge(each);
   const { held, faults } = await heldFiles(before, options);
   const { at, note, usable } = await begin(store, held);
@@ -135,7 +144,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   } finally {
     await removeNote(store, note);
   }
-  // Read the backup back from the destination, and rate it by what a restore would find there.
+  // Read the new catalog back, list the destination's files again, and rate the backup by what is really there.
   const place = await before.again();
   const written = place.backups.find(({ name }) => name === note.name);
   if (written === undefined) {
@@ -162,8 +171,9 @@ async function heldFiles(
 
 /**
  * Starts a backup: chooses a start time, and so a name, that no other backup has, and writes a note in `running/` that
- * keeps other processes from pruning the stored pieces that it wants to reuse (`held`). `usable` has those that are
- * safe to reuse: their backup was not pruned before the note was written, and has an earlier name.
+ * keeps other processes from pruning the stored byte ranges (pieces) that it wants to reuse (`held`). `usable` has
+ * those that are safe to reuse: the backup that lists them still exists after the note was written, and the one that
+ * uploaded them has an earlier name than this one.
  */
 async function begin(
   store: BackupStore,

@@ -33,7 +33,7 @@ const SEGMENT = /^([0-9]{8,10})\.log$/;
 
 /**
  * Copies the data directory `data` to the new directory `to`. Rejects with a {@link DataFolderError} if `data` has no
- * data, or if `to` cannot be written. Nothing remains at `to` in this case.
+ * data, if `to` exists already, or if the copy fails. An incomplete copy is removed.
  */
 export async function backupFolder(data: string, to: string): Promise<BackupReport> {
   const from = await logFolderOf(data);
@@ -72,8 +72,8 @@ async function snapshot(from: string, to: string): Promise<boolean> {
   const names = await readdir(from);
   const segments = names.filter((name) => SEGMENT.test(name)).toSorted();
   try {
-    // The newest segment is copied first. Everything in it was written after all older segments, which are then copied
-    // completely. So no write is in the copy without the writes before it.
+    // The segments are copied from the newest to the oldest, because the node keeps writing. In the other order, the
+    // copy could lack the last writes of one segment, and yet have later writes from the next.
     for (const name of segments.toReversed()) {
       const index = name.replace(/log$/, "idx");
       if (names.includes(index)) {

@@ -51,26 +51,29 @@ export interface BackupFile {
   readonly id?: string | undefined;
 }
 
-/** The version of a stream and the files that it will contain, in order. */
+/** What a member will send for a backup: the version of the stream's format, and the files in their order. */
 export interface StreamPlan {
   readonly version: number;
   readonly files: readonly SentFile[];
 }
 
 export interface SentFile extends BackupFile {
-  /** The client already has this file, which never changes again, so the stream carries only its header. */
+  /** The backup destination already has this file, which never changes again, so the stream has only its header. */
   readonly isHeld: boolean;
-  /** How many bytes at the file's start the client already has. The stream leaves them out. */
+  /** How many bytes at the file's start the backup destination already has. The stream leaves them out. */
   readonly heldBytes: number;
 }
 
-/** The length of the whole stream, in bytes. */
+/** The length in bytes of the whole backup stream that sends these files, with its headers and its trailer. */
 export function streamBytes({ version, files }: StreamPlan): number {
   const own = MAGIC.length + 1 + END_HEAD_BYTES + DIGEST_BYTES;
   return files.reduce((sum, file) => sum + fileHead(version, file).length + file.bytes - file.heldBytes, own);
 }
 
-/** The stream's offset and running checksum at the start of one file, from which a resumed download can continue. */
+/**
+ * The offset in a backup stream at which one file's header begins, and the running checksum of the bytes before it. A
+ * resumed download continues from there, and need not hash the earlier files again.
+ */
 export interface Checkpoint {
   readonly offset: number;
   readonly hash: Hash;

@@ -9,9 +9,9 @@ import type { HeldPiece } from "./snapshot-port.js";
 import { READ_BYTES, type BackupFile } from "./backup-stream.js";
 
 /**
- * For an incremental backup, a node hashes the byte ranges (pieces) of its log that the destination claims to have. It
- * remembers this many matches, so that the next backup need not hash them again. That is enough for the growing
- * segments in backups to some dozens of destinations.
+ * For an incremental backup, a node hashes each byte range (piece) of its log that the destination has, to check that
+ * the bytes are the same. It remembers this many matches, so that the next backup need not hash them again. A growing
+ * segment has at most 100 pieces in one destination, so that is enough for dozens of destinations.
  */
 const REMEMBERED_MAX = 4_096;
 

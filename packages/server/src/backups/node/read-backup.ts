@@ -11,7 +11,7 @@ import {
   STREAM_VERSION,
 } from "./backup-stream.js";
 
-/** The stream is incomplete, or differs from what was sent. */
+/** The stream in which a member sends its snapshot for a backup is incomplete, damaged or otherwise unusable. */
 export class BrokenBackupError extends Error {
   override readonly name = "BrokenBackupError";
 }

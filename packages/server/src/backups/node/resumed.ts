@@ -1,7 +1,10 @@
 /** Resumes a download after a broken connection, by requesting the remaining bytes. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** A response with the bytes from `offset` on. That may be earlier than requested, if the server ignores ranges. */
+/**
+ * The server's response to a request for the rest of a download. `body` has the bytes from `offset` on, which may be
+ * earlier than requested if the server ignores HTTP ranges.
+ */
 export interface Rest {
   readonly body: AsyncIterable<Uint8Array>;
   readonly offset: number;

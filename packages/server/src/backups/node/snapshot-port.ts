@@ -36,9 +36,9 @@ export interface Snapshot {
   readonly bytes: number;
   readonly stream: Readable;
   /**
-   * Ends the stream, and deletes the snapshot. If the client's request gave the snapshot a name, it is instead kept for
-   * a while, so that the download can be resumed under that name. A request for the offset after the last byte confirms
-   * the download, and the snapshot is then deleted at once.
+   * Ends the stream, and deletes the snapshot. A snapshot that the client has named is instead kept for a while, so
+   * that the client can resume the download. That does not apply if this request was for the offset after the last
+   * byte, by which the client says that it needs no more.
    */
   discard(): Promise<void>;
 }

@@ -31,9 +31,10 @@ import { LOG_FOLDER } from "../../storage/offline/log-folder.js";
 const SNAPSHOT_FOLDER = "backup.tmp";
 
 /**
- * How long a snapshot is kept after its download ended without the client's confirmation, so that the client can resume
- * it under the name that it gave. It is short, because the client may have been killed. A client that had not read for
- * this long is probably just busy with a slow upload, and gets {@link KEPT_FOR_SLOW_MS} instead.
+ * How long a snapshot is kept after its download has ended, so that the client can resume it, unless the client has
+ * said that it needs no more. It is short, because the client may have been killed. A client that had read nothing for
+ * this long before the connection closed is probably just busy with a slow upload, and gets {@link KEPT_FOR_SLOW_MS}
+ * instead.
  */
 const KEPT_MS = 60_000;
 /**
@@ -171,8 +172,8 @@ export class FolderSnapshots implements Snapshots {
 }
 
 /**
- * Lists a snapshot's files in the order in which they are sent. FORMAT comes last, because a received directory without
- * it does not count as a backup.
+ * Lists a snapshot's files in the order of the backup stream: the log's files by name, and then FORMAT. Each size is
+ * limited to the file's length at the moment of the snapshot (`lengths`), because a segment may have grown since.
  */
 async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Promise<readonly BackupFile[]> {
   const names = (await readdir(join(folder, LOG_FOLDER))).toSorted();
@@ -188,17 +189,16 @@ async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Pr
 }
 
 /**
- * The size of the header of a segment's index file, which has the store's salt, the segment's number, and the length
- * and count of its records. A backup hashes this header, and the checksum at the file's end, to identify a finished
- * segment without reading it.
+ * The size of the header of a log segment's index file (design/formats/log.md). A node hashes this header and the
+ * checksum at the file's end into the id by which backups recognize a closed segment, without reading the segment.
  */
 const INDEX_HEAD_BYTES = 48;
 const INDEX_CHECK_BYTES = 8;
 
 /**
- * Computes the id by which a later backup recognizes a closed segment of the log, or its index file. `index` is the
- * path of that index file. The index file's head and checksum depend on every record of the segment, so the segment
- * itself need not be read.
+ * Computes the id by which a later backup recognizes a closed segment of the log, or its index file. It hashes the name
+ * and size, and the header and checksum of the segment's index file at `index`. That file lists the segment's keys with
+ * digests of their values, so its checksum stands in for the segment, which need not be read.
  */
 async function idOf(name: string, bytes: number, index: string): Promise<string> {
   const file = await open(index);

@@ -100,8 +100,8 @@ export async function staged<T extends { readonly data: string }>(
     for (const [index, folder] of folders.entries()) made.push({ ...(await make(folder, index)), data: folder.target });
   } catch (error) {
     for (const folder of folders) await folder.discard();
-    // Only a full disk is blamed on the target. A permission error has the same code whether it came from the target or
-    // from reading the backup.
+    // If the disk is full, the message names the target that was being built. Other errors are passed on unchanged,
+    // because a permission error, for example, may just as well have come from reading the backup.
     const target = folders.length === targets.length && isFull(error) ? folders[made.length]?.target : undefined;
     const full = target && unwritable(error, "the directory", target);
     throw full ? new DataFolderError(`nothing was restored: ${full.message}`, { cause: error }) : error;

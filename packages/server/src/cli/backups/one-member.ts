@@ -21,8 +21,8 @@ export function isPlace(folder: string): boolean {
 
 /**
  * Chooses a backup of a whole cluster, and finds the member to which `kvorum backup --url` was pointed when that backup
- * was taken. Returns the member's name, and in `at` the backup's name. If no backup is rated `whole` or `partial`, a
- * worse one is accepted, because only this member is needed.
+ * was taken. Returns the member's name, and in `at` the backup's name. If no better backup exists, one that lacks too
+ * many members or does not show one moment is accepted, because only this member is needed.
  */
 export async function memberAtUrl(
   cli: Cli,

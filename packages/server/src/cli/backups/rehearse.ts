@@ -82,8 +82,8 @@ export async function rehearsed(
 }
 
 /**
- * Counts the keys of each bucket by listing them all, because the counts in `/v1/buckets` are only a lower bound: the
- * number of keys on the member that has the most.
+ * Counts the keys of each bucket by listing them all, because `/v1/buckets` has no exact count in general: it gives the
+ * number of keys on the member that has the most, and an estimate of the total.
  */
 async function counted(cli: Cli, api: KvorumApi): Promise<readonly Bucket[]> {
   const buckets: Bucket[] = [];

@@ -219,9 +219,9 @@ class LiveRestore {
   }
 
   /**
-   * Refuses a restore that would change keys which the link makes read-only in this cluster: all keys if the link is
-   * read-only, and otherwise the keys outside of the link's prefix. The nodes would refuse those writes, and the
-   * restore would stop half-way.
+   * Refuses a restore that would change keys which `link`, the bucket's replication with another cluster, makes
+   * read-only in this one: all keys if the link is read-only, and otherwise the keys outside of its prefix. The nodes
+   * would refuse those writes, and the restore would stop half-way.
    */
   async #requireWritable(sync: Sync, plan: Plan, link: LinkStatus): Promise<void> {
     const { name, prefix, readOnly } = link;

@@ -85,8 +85,9 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     for (const each of missing) {
       cli.say(`${printable(each.name)} is not in this backup: ${advice.notInBackup}`);
     }
-    // The user may have picked this backup for `--at` before its files were damaged. So the exit code reports that some
-    // members could not be restored, even if the others have enough replicas of each partition.
+    // A backup that the user chose with `--at` may have been damaged since the user saw it listed. So the exit code
+    // reports that some of its members could not be restored, even if the others have enough replicas of each
+    // partition.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
   if (!isJoining && !isGood(state)) cli.exit = exitCodes.partial;

@@ -34,15 +34,15 @@ interface Destination {
 }
 
 /**
- * With `backup --every`: the pause before the next attempt after a backup that failed, or was stored but not rated
- * `whole`. After a failure, the pause is always this long. It doubles with each further backup that is not `whole`,
- * until one is, so that the backups which `--keep` retains span more than a few minutes. The pause is never longer than
- * the interval of `--every`.
+ * With `backup --every`: the pause before the next attempt after a backup that failed, or was stored with a flaw, such
+ * as a missing member. After a failure, the pause is always this long. It doubles with each further flawed backup,
+ * until one has no flaw: otherwise the flawed backups that `--keep` retains would all be from the last few minutes. The
+ * pause is never longer than the interval of `--every`.
  */
 const RETRY_MS = 60_000;
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE_MS = 1_000;
-/** Longer waits are divided into steps of one day, because a timer of Node.js can wait at most 24 days. */
+/** Longer waits are divided into steps of one day, because a timer of Node.js cannot wait 25 days or more. */
 const WAIT_MS_MAX = 86_400_000;
 
 export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Promise<void> {

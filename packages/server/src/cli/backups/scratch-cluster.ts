@@ -47,9 +47,9 @@ export async function withScratchCluster<T>(
   const scratch: Scratch = { atMs, peers: new Set() };
   const start = async (member: Restored, seeds: readonly string[]): Promise<void> => {
     const config = { ...configOf(member, seeds, restored.length), scratch };
-    // The cluster from which the backup was taken may require access tokens that we do not have. So the temporary
-    // cluster is always started with authentication, and its first member writes a new administrator's token to a file,
-    // from which we read it.
+    // The cluster from which the backup was taken may require access tokens that we do not have. So the first member is
+    // told to create a new administrator's token and write it to a file, from which we read it. Authentication is
+    // always turned on, so that this works the same for a cluster that required no tokens.
     nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
   };
   try {
@@ -96,10 +96,10 @@ function configOf(
     gossipInterval: `${Math.max(100, 25 * members)}ms`,
     handoffInterval: "200ms",
   });
-  // A hint for a member that the backup lacks goes to another owner only after `messageLifeMs`, the longest time for
-  // which a message is assumed to be in flight. That wait keeps a running write from counting two copies on one disk,
-  // and a late message from bringing back a deleted value. A short time is safe here, because no client writes and no
-  // tombstones are collected.
+  // A hint for a member that the backup lacks is delivered to another owner only after `messageLifeMs`, so that is
+  // shortened. It is normally long, to outlast messages in flight: a running write could otherwise count two copies on
+  // one disk, and a tombstone could be removed before an older state arrives. Neither can happen here, because no
+  // client writes, and the collection of tombstones is put off for a day.
   return { ...config, messageLifeMs: 1_000, reapIntervalMs: 24 * 3_600_000 };
 }
 

@@ -94,9 +94,9 @@ async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<Asy
     try {
       return await api.backup(held, cut);
     } catch (error) {
-      // `held.pieces` lists the parts of still-growing files that the backup destination already has, so that the
-      // member can leave them out. A member with a small `--value-bytes-max` may refuse that list as too large. Without
-      // the list, it sends those files whole.
+      // `held.pieces` lists what the backup destination has of the files that it does not have whole, such as growing
+      // segments, so that the member can leave those parts out. A member with a small `--value-bytes-max` may refuse
+      // that list as too large. Without the list, it sends those files whole.
       if (error instanceof CliError && error.problem.status === 413 && held.pieces !== undefined)
         return await snapshotOf(api, { have: held.have }, cut);
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";

@@ -15,8 +15,9 @@ const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;
 const PRINTED = /^(\d{4}-\d\d-\d\d)[T ](\d\d)[:-](\d\d)[:-](\d\d\.\d{3})Z?$/;
 
 /**
- * Turns `--at` into the time of the wanted backup. `listed` has the names of the backups at the destination. `isExact`
- * is set if the text names one backup, so that no older one may be used in its place.
+ * Turns `--at` into the time of the wanted backup, in ms since the epoch. `listed` has the names of the backups at the
+ * destination. `isExact` is set if the text has the form of a backup's name, or is the printed time of a listed backup,
+ * so that no older one is used in its place.
  * @throws ConfigError if `given` is neither a time nor the name of a backup
  */
 export function timeWished(

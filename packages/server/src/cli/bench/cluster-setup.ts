@@ -24,13 +24,16 @@ const bucketSchema = z.object({ conflicts: z.enum(["siblings", "lww"]), consiste
 
 export type BucketConflicts = z.infer<typeof bucketSchema>["conflicts"];
 
-/** An error whose message is one line for the user. */
+/** The cluster could not be reached or prepared for a benchmark. `kvorum bench` prints the message, and exits. */
 export class SetupError extends Error {
   override readonly name = "SetupError";
 }
 
 export interface Discovered {
-  /** The peer addresses of the members that are up and serve HTTP. `urls` has their HTTP URLs. */
+  /**
+   * The peer-protocol addresses of the members that are up and serve HTTP, to which the benchmark's client connects.
+   * `urls` has the HTTP URLs of the same members.
+   */
   readonly seeds: readonly string[];
   readonly urls: readonly string[];
 }

@@ -9,8 +9,8 @@ export interface BenchReport extends LoadResult {
   readonly workload: WorkloadName;
   readonly bucket: string;
   /**
-   * How the bucket handles conflicts. Null for a strongly consistent bucket, which has none. Also null if only peer
-   * addresses (`--seeds`) were given, because the peer protocol does not report that setting.
+   * How the bucket handles conflicts. Null for a strongly consistent bucket, which has none. Also null if peer
+   * addresses (`--seeds`) were given without a URL, because the benchmark reads this setting through the HTTP API.
    */
   readonly conflicts: BucketConflicts | null;
   /** Set only for a strongly consistent bucket. */
@@ -20,7 +20,7 @@ export interface BenchReport extends LoadResult {
   readonly concurrency: number;
 }
 
-/** The report as several lines of text. */
+/** Formats the result of a benchmark for the terminal: its settings, a table of latencies, and any failures. */
 export function reportText(report: BenchReport): string {
   const { workload, concurrency, seconds, records, valueBytes } = report;
   const head = `workload ${workload}, ${concurrency} in flight, ${seconds} s, ${records} records of ${valueBytes} bytes`;

@@ -22,13 +22,17 @@ export interface BenchOptions {
   readonly concurrency: number;
   /**
    * The rate in ops/s at which operations are due, even while responses are slow. They start late if `concurrency` of
-   * them are already in flight. Without a rate, each caller sends its next operation after its last response.
+   * them are already in flight. Without a rate, `concurrency` operations are kept in flight: when one ends, the next
+   * starts.
    */
   readonly rate?: number;
   readonly seconds: number;
   /** Seconds of full load before the measurement; 2 by default. */
   readonly warmupSeconds?: number;
-  /** Peer addresses as `host:port`. By default the member at `url` is asked for them. */
+  /**
+   * The `host:port` addresses at which the benchmark's client connects to members, with the peer protocol. By default
+   * the member at `url` is asked for them.
+   */
   readonly seeds?: readonly string[];
   /** The HTTP address of any member. */
   readonly url?: string;
@@ -36,8 +40,8 @@ export interface BenchOptions {
   readonly credentials?: Credentials;
   readonly bucket?: string;
   /**
-   * Benchmarks a strongly consistent bucket, and creates it if necessary. An existing strongly consistent bucket is
-   * recognized without this option.
+   * Benchmarks a strongly consistent bucket. If the bucket is new or empty, it is made strongly consistent. One that
+   * already is so is recognized without this option.
    */
   readonly consistent?: boolean;
   /** Whether to write the records first. Set it to false if they exist from an earlier run. */
@@ -68,7 +72,10 @@ const processOutput: BenchOutput = {
   stderr: (line) => void process.stderr.write(`${line}\n`),
 };
 
-/** Resolves to the exit code: 0 if all went well, 1 if the run or an operation failed, 2 for invalid options. */
+/**
+ * Runs the benchmark, and resolves to the exit code: 0 if all went well, 1 if the run failed or an operation after the
+ * warm-up did, and 2 for invalid options.
+ */
 export async function runBench(options: BenchOptions, output: BenchOutput = processOutput): Promise<number> {
   const problem = optionProblem(options);
   if (problem !== undefined) {

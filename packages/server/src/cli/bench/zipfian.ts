@@ -30,7 +30,10 @@ export function zipfianRank(u: number): number {
   return Math.floor(ITEMS * (ETA * u - ETA + 1) ** ALPHA);
 }
 
-/** Hashes a rank to 32 bits, so that neighbouring ranks are far apart (the finaliser of MurmurHash3). */
+/**
+ * Hashes an item's rank by popularity to 32 bits, with the finaliser of MurmurHash3. The hash chooses the benchmark's
+ * key, so that the popular keys are spread over the whole range instead of being the first few.
+ */
 function scatter(rank: number): number {
   return mix(mix(Math.floor(rank / 0x1_0000_0000)) ^ (rank >>> 0));
 }

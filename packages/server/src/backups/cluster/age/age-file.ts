@@ -31,7 +31,7 @@ const TAG_BYTES = 16;
 const CHUNK_BYTES = 64 * 1024;
 /**
  * Decryption gives up if it has read more than this many bytes of a file without finding the end of the age header. For
- * comparison, the header of a file encrypted for a hundred public keys has 11 kB.
+ * comparison, the header of a file encrypted for a hundred public keys has about 10 kB.
  */
 const HEADER_BYTES_MAX = 64 * 1024;
 

@@ -9,11 +9,11 @@ import { ConfigError } from "../../../config/config-error.js";
 const PUBLIC = "age";
 const SECRET = "age-secret-key-";
 const KEY_BYTES = 32;
-/** The fixed bytes that come before the 32 bytes of an X25519 key in its DER encoding (RFC 8410). */
+/** The fixed bytes that come before the 32 bytes of an X25519 public key in its DER encoding (RFC 8410). */
 const PUBLIC_HEAD = Buffer.from("302a300506032b656e032100", "hex");
 const SECRET_HEAD = Buffer.from("302e020100300506032b656e04220420", "hex");
 
-/** The 32 bytes of a public key. @throws ConfigError if the text is no public key */
+/** Decodes a public key from its text form `age1…` into its 32 bytes. @throws ConfigError if the text is not one */
 export function parseRecipient(text: string): Buffer {
   const bytes = decoded(text, PUBLIC);
   if (bytes !== undefined) return bytes;
@@ -21,7 +21,8 @@ export function parseRecipient(text: string): Buffer {
 }
 
 /**
- * Parses a key file, which has one secret key on each line and may have comments. @throws ConfigError if it has no key
+ * Parses a key file of the tool `age`: each line that holds a secret key gives one. Other lines are ignored.
+ * @throws ConfigError if it has no key
  */
 export function parseIdentities(text: string): readonly KeyObject[] {
   const lines = text.split("\n").map((line) => line.trim());
