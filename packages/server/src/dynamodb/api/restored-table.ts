@@ -1,5 +1,6 @@
 /**
- * What `kvorum restore --table` does with a table. Its requests come through the REST API, which has checked the token.
+ * The server's side of `kvorum restore --table`: describes, defines or deletes one DynamoDB table, and writes its
+ * items. The requests come through the REST API, which has checked their token.
  */
 import { randomUUID } from "node:crypto";
 import { WRITE_SIBLINGS, type Caller, type GivenVersion } from "@kvorum/core";
@@ -94,8 +95,8 @@ export class RestoredTable {
   async #perform(operation: string, work: (context: Context) => Promise<object>): Promise<object> {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };
     const context = contextOf(this.served, this.exchange, sender, { operation, body: NO_BODY });
-    // The operation is dropped if its token is no longer valid, or if its client has disconnected. That client may have
-    // sent newer writes since, which this one must not replace.
+    // The operation is dropped if its token is no longer valid, or if its client has disconnected. A client that has
+    // disconnected may have sent newer writes on another connection, which this one must not replace.
     const obstacle = context.obstacle?.();
     if (obstacle !== undefined) throw new NodeFailure(obstacle);
     return await perform(() => work(context), undefined, context);

@@ -1,4 +1,7 @@
-/** Reads how Amazon's SDKs mark a call and its retries (I612). docs/reference/dynamodb.md lists which sends what. */
+/**
+ * Reads the headers with which Amazon's SDKs identify a call and count its attempts, so that a retried write is applied
+ * only once (I612). docs/reference/dynamodb.md lists the SDKs whose retries are recognized.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 
 const ATTEMPT = /attempt=(\d{1,6})/;
@@ -30,10 +33,12 @@ export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
 }
 
 /**
- * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Each
- * request that is marked as a first attempt then counts as a new call. Otherwise a second call with the same body would
- * be taken for a retry, and not applied. This is true only for the SDKs for Node.js and Python: browsers and libcurl
- * may send a request again by themselves, still marked as the first attempt, and it would apply twice (I950).
+ * Whether the request's invocation ID looks made up, as when a test has fixed the SDK's generator of UUIDs, so that all
+ * its calls have the same one (I611). Each request that is marked as a first attempt then counts as a new call.
+ * Otherwise a second call with the same body would be taken for a retry, and not applied.
+ *
+ * The result is false for all SDKs but those for Node.js and Python. Browsers and libcurl may send a request again by
+ * themselves, still marked as the first attempt, and it would then apply twice (I950).
  */
 export function hasFixedId(headers: IncomingHttpHeaders): boolean {
   const id = invocationIdIn(headers);

@@ -60,9 +60,9 @@ export function readSignature(authorization: string | undefined): Signature {
 }
 
 /**
- * Rejects a signature for the faults that show before the body is read: its time is more than 15 minutes from `nowMs`,
- * its credential scope is not DynamoDB's for that day, or it does not cover the required headers. Returns the request's
- * time in the format in which it is signed, such as `20261226T131400Z`.
+ * Rejects a signature for the faults that show before the body is read: its time is missing, invalid or more than 15
+ * minutes from `nowMs`, its credential scope is not DynamoDB's for that day, or it does not cover the required headers.
+ * Returns the request's time in the format in which it is signed, such as `20261226T131400Z`.
  * @throws DynamoError
  */
 export function checkScope({ scope, signedHeaders }: Signature, request: SignedRequest, nowMs: number): string {

@@ -9,14 +9,14 @@ interface Stepping {
 
 /**
  * A request with many items processes them in steps, between which other requests run. A step takes on further items
- * until it has run for this long. With one item for each step, every small item would wait in the queue behind the
- * steps of large requests.
+ * until it has run for this long. All requests' steps share one queue, so with one item for each step, every small item
+ * would have to wait again behind the slow steps of other requests.
  */
 const SHARED_MS = 2;
 
 export async function inStep<T>({ primitives }: Stepping, step: () => T | Promise<T>): Promise<T> {
-  // A node without worker processes does not pause. It runs in virtual time, as in the simulator, which the real clock
-  // must not influence.
+  // A node without worker processes (`offload`) belongs to the simulator or a test, and does not pause. `paced`
+  // measures real time, which must not influence a simulation.
   return primitives.offload === undefined ? step() : paced(step);
 }
 
@@ -53,9 +53,9 @@ export async function mapInSteps<T, Made>(
 export const isLarge = ({ body }: { readonly body: Uint8Array }): boolean => body.length > JSON_PIECE_BYTES;
 
 /**
- * Lets other requests run for one turn of the event loop. A request with a large body calls this between its stages,
- * such as validation and encoding, so that it does not block them for the sum of those. A node without worker
- * processes, as in the simulator, does not pause.
+ * Lets other requests run for one turn of the event loop. The write of one item calls this between its stages, such as
+ * validation and encoding, if its body is large, so that it does not block others for the sum of those stages. A node
+ * without worker processes, as in the simulator, does not pause.
  */
 export async function pause({ primitives }: Stepping): Promise<void> {
   if (primitives.offload !== undefined) await nextTurn();

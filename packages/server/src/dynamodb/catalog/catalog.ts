@@ -92,7 +92,7 @@ export class Catalog {
 
 /**
  * Encodes a table's definition as the text that is stored, and gossiped, in the settings of its bucket. It is
- * compressed, because a fact has room for only 4 KiB, and the JSON of twenty indexes is longer.
+ * compressed, because a fact has room for only 4 KiB, and the JSON of a table with many indexes can be longer.
  */
 export function encodeTable(table: Table): string {
   return deflateRawSync(JSON.stringify(table), { level: 9 }).toString("base64");

@@ -1,6 +1,6 @@
 /**
- * What the register of a table's name holds, and the function that changes it. design/formats/register.md has the
- * bytes.
+ * Each table name has a register, which holds the table's definition and tags. This file has the type of that entry,
+ * and the function that changes it. design/formats/register.md describes the encoding.
  */
 import { WRITE_MARKED, type Ballot, type RegisterFunction } from "@kvorum/core";
 import type { ErrorType } from "../model/errors.js";
@@ -50,9 +50,9 @@ export interface TableChange extends Write {
 
 /**
  * Replaces a table's entry (its definition and tags, in the register for its name) by compare-and-set. The calling
- * member computes the new entry, because only it can tell whether the definition can then be gossiped as a bucket
- * setting. If another change has come first, this one leaves no deduplication record, so it can be computed again and
- * sent with the same operation ID (I447).
+ * member computes the new entry, and checks beforehand that the definition can be gossiped as a bucket setting. If
+ * another change has come first, this one leaves no deduplication record, so it can be computed again and sent with the
+ * same idempotency key (I447).
  */
 export const CHANGE_TABLE: RegisterFunction<TableChange> = {
   name: "change-table",
@@ -70,7 +70,8 @@ export const CHANGE_TABLE: RegisterFunction<TableChange> = {
 
 /**
  * A write that stores `entry` (a table's definition and tags) only if the register for the table's name still has
- * `version`. If `version` is undefined, the register must still be empty.
+ * `version`. If `version` is undefined, the register must still be empty. Without `entry`, {@link CHANGE_TABLE} leaves
+ * the register's content as it is.
  */
 export function replacing(version: Ballot | undefined, entry: CatalogEntry | undefined): Write {
   const bytes = entry && Buffer.from(JSON.stringify(entry));

@@ -11,8 +11,8 @@ import type { Catalog } from "./catalog.js";
 import { CHANGE_TABLE } from "./entry.js";
 
 /**
- * The functions on items and tables. They run at a key's owner, so every member must have them, even one that does not
- * serve the DynamoDB API.
+ * The functions that write items, store an item's merge, and change a table's definition. They run at an owner of the
+ * key, so every member must have them, even one that does not serve the DynamoDB API.
  */
 const tableFunctions: readonly KeyFunction[] = [WRITE_ITEM, MERGE_ITEM, STORE_MERGE, CHANGE_TABLE];
 

@@ -3,8 +3,8 @@
  * definition and tags, so only one of two simultaneous creations wins (I446).
  *
  * A change is first *decided*, by a write to that register, and then *published* as a bucket setting, from which every
- * member's catalog learns it. In between, the register carries a *mark*, so that the change is finished even if the
- * member that made it dies.
+ * member learns it. In between, the register carries a flag (a *mark*). The register's owners look for such flags, and
+ * finish the change if the member that made it has died.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK } from "@kvorum/core";
@@ -36,8 +36,8 @@ export interface PendingOperation {
    */
   readonly name?: OperationName;
   /**
-   * Set for a retry: an upper bound for how long ago the first attempt began. The search for an earlier attempt's
-   * outcome reaches back this far.
+   * Set if the request may be a retry: an upper bound for how long ago its first attempt began. The deduplication
+   * records of this period are searched for that attempt's outcome.
    */
   readonly ageMs?: number | undefined;
   /** Until when temporary failures are retried, on the monotonic clock. */
@@ -59,7 +59,7 @@ export interface RegistryOptions {
   readonly node: Node;
   readonly clock: Clock;
   readonly catalog: Catalog;
-  /** The timeout for each single call of the node. */
+  /** The timeout for each single read or write of a table's register. */
   readonly timeoutMs: number;
 }
 
@@ -76,8 +76,8 @@ interface Change {
   readonly isRetry: boolean;
   readonly requester: Requester | undefined;
   /**
-   * When the first attempt began, on the monotonic clock. For an SDK's retry that is not known, and this is the
-   * earliest time that is possible. The search for an earlier attempt's outcome must reach back to it.
+   * When the first attempt began, on the monotonic clock. An SDK's retry does not say that, and gets the earliest
+   * possible time. The deduplication records since then are searched for an earlier attempt's outcome.
    */
   readonly beganAtMs: number;
   mayBeDecided: boolean;
@@ -108,15 +108,15 @@ const PASSING: readonly FailureCode[] = [
 ];
 /**
  * A table's definition is gossiped, compressed, in a fact of limited size. A change that makes the definition longer is
- * accepted only if this padding would fit as well. The reserve is for later changes that must not fail, such as
- * activating or deleting an index, or turning off deletion protection: any change can make a definition compress a
- * little worse.
+ * accepted only if it would still fit with this padding appended, which is never stored. That reserves room for later
+ * changes that must not fail, such as activating or deleting an index, or turning off deletion protection: any change
+ * can make a definition compress a little worse.
  */
 const SPARE_ROOM = "A".repeat(96);
 
 /**
- * Thrown instead of changing a table if the request's sender may have given up waiting. It has its own class so that it
- * is never retried, even if its error code is one that normally is.
+ * Thrown instead of changing a table if the request's sender may have given up waiting. It has its own class so that
+ * this member does not retry the change, even if the error's code is one of the temporary failures in `PASSING`.
  */
 class TooLate extends NodeFailure {}
 
@@ -135,7 +135,8 @@ export class Registry {
     this.#cluster = options.node.cluster().cluster;
     // A change of a table is first written to the table's register, and then published to all members as a bucket
     // setting. The register carries a flag (a *mark*) in between, because the member that makes the change may die.
-    // Every few seconds, an owner of the register reports a flag that is still there, and then finishes the change.
+    // While the flag is there, this callback runs every few seconds on an owner of the register, and finishes the
+    // change.
     options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
@@ -196,9 +197,10 @@ export class Registry {
     try {
       edited = edit(entry);
     } catch (error) {
-      // A refusal is stored as the change's outcome too. Otherwise a delayed attempt could still be applied later, and
-      // for example delete a table that its caller has created since. Even a request that claims to be a first attempt
-      // may have such a delayed duplicate, because a browser repeats a request without marking it as a retry.
+      // If `edit` refuses the change, as when a table to delete does not exist, that is stored as the outcome too.
+      // Otherwise a delayed attempt could still be applied later, and delete a table that its caller has created since.
+      // Even a first attempt may have such a delayed duplicate, because a browser repeats a request without marking it
+      // as a retry.
       if (error instanceof DynamoError)
         await this.#decide(change, stored, undefined, { refusal: { type: error.type, message: error.message } });
       throw error;
@@ -228,8 +230,7 @@ export class Registry {
     change.mayBeDecided = true;
     await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
     // The write has flagged the table's register as not yet published (the *mark*). The client does not wait for that
-    // flag to be removed. If the removal fails, the node's background search reports the flag later, and it is removed
-    // then.
+    // flag to be removed. If the removal fails, an owner of the register finds the flag later, and removes it.
     this.#unmark(change.name, next, ballot).catch(() => {});
     return answer;
   }
@@ -246,8 +247,8 @@ export class Registry {
     } catch (error) {
       if (!(error instanceof NodeFailure)) throw error;
       if (error.problem.code === "condition-failed") return undefined;
-      // This call only asks, and changes nothing even if it arrives late. So its failure has no effect, unless the
-      // request is a retry, whose earlier attempt may have had one.
+      // This call only asks, and changes nothing even if it arrives late. So its failure is reported with the effect
+      // `none`, unless the request is a retry, whose earlier attempt may have changed the table.
       throw change.isRetry ? error : new NodeFailure({ ...error.problem, effect: "none" });
     }
   }
@@ -354,9 +355,10 @@ export class Registry {
     // `known`, the definition that was published to the members as a bucket setting. Members may be backed up at
     // different moments, so a restored register may be behind the bucket settings, or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
-    // Whether the register records a deletion, and still has the flag (`intent`) which says that the members may not
-    // have been told. Even after a restore, the register is then trusted over the bucket settings, so that the deletion
-    // is completed as it would be after a power cut. Otherwise the table would return without its tags.
+    // Whether the register records the table's deletion, and still has the flag (`intent`) which says that the members
+    // may not have been told. Even after a restore, the register is then trusted over the bucket settings, so that the
+    // deletion is completed. Otherwise the deleted table would come back, and without its tags, which only the register
+    // held.
     const isDeleting = entry.table === undefined && content.intent !== undefined;
     if (!isLost && (!isRestoredApart || isDeleting)) return { entry, version };
     // The register has lost a change, or was restored from another moment. The definition that the members know from

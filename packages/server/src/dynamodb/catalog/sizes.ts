@@ -57,7 +57,8 @@ export class TableSizes {
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
     const sample = page && (await storedIn(this.primitives, page.items).catch(unanswered));
     // If no sample of items could be read, the sizes from the last measurement, or else zeros, are reported with the
-    // new item count. An empty page with a cursor means that the scan ran out of time, and is no sample either.
+    // new item count. An empty page with a cursor means that the scan stopped before it had found an item, and is no
+    // sample either.
     if (page === undefined || sample === undefined || (page.items.length === 0 && page.cursor !== null))
       return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
     return sizeOf(table, sample, page.cursor === null ? sample.length : count);

@@ -1,7 +1,7 @@
 /**
- * The AWS access key that belongs to a token. A signature can be verified only with the secret itself, and members
- * store no tokens' secrets. So each member derives it from the token's hash and the cluster's member key, which is in
- * no backup and is never gossiped (I450).
+ * The AWS access key that belongs to a token. Verifying a signature needs the secret access key itself, but members
+ * store only a hash of each token's secret. So the secret access key is derived from that hash and from `memberKey`,
+ * the key with which members authenticate each other, which is in no backup and is never gossiped (I450).
  */
 import { createHmac } from "node:crypto";
 import type { TokenRecord } from "@kvorum/core";

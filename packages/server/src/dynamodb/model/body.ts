@@ -10,7 +10,7 @@ import { itemTooLarge, nestedTooDeeply } from "./values/read.js";
 
 export const ITEMS_EXTENT: Extent = {
   // The limit for the JSON's nesting depth. Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the
-  // request's own fields add a few more.
+  // request's own fields add a few more. So four for each level leaves ample room for any valid request.
   levels: 4 * NESTING_LEVELS_MAX,
   // The limit for the number of fields in one object. An item within DynamoDB's limit of 400 KB cannot have more
   // attributes than this, because each needs a distinct name. No other map in a request is nearly as large.
@@ -18,7 +18,7 @@ export const ITEMS_EXTENT: Extent = {
   elements: ITEM_BYTES_MAX,
   // The limit for the number of all object fields and array elements together. A request has at most 16 MiB, and the
   // shortest attribute value, {"L":[]}, needs eight bytes for two of them: its field `L`, and its own place in a map or
-  // list. So a request of valid items cannot have more.
+  // list. So valid items can exceed this only with very many maps that have numeric names, which count extra.
   parts: 4 * 1024 * 1024,
 };
 

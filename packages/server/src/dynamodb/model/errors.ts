@@ -58,7 +58,6 @@ export class DynamoError extends Error {
     return this.type === "ServiceUnavailable" ? 503 : 400;
   }
 
-  /** The error response's JSON body. */
   body(): Record<string, unknown> {
     const text = isAmong(TRANSACTION_ERRORS, this.type) ? "Message" : "message";
     return { __type: `${namespaceOf(this.type)}#${this.type}`, [text]: this.message || undefined, ...this.members };
@@ -114,7 +113,8 @@ export class UnconfirmedRefusal extends DynamoError {
 }
 
 /**
- * The error for a missing table, as Amazon words it for operations on items. Operations on tables also name the table.
+ * The error for a missing table, as Amazon words it for operations on items. Operations such as DescribeTable have
+ * another message, which includes the table's name.
  */
 export const noSuchTable = (): DynamoError =>
   new DynamoError("ResourceNotFoundException", "Requested resource not found");

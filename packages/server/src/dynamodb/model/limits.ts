@@ -27,10 +27,7 @@ export const ATTRIBUTE_NAME_BYTES_MAX = 65_535;
 export const NESTING_LEVELS_MAX = 32;
 
 export const NUMBER_DIGITS_MAX = 38;
-/**
- * The smallest and the largest exponent that a DynamoDB number may have. The exponent is the power of ten of its first
- * significant digit.
- */
+/** The smallest exponent that a DynamoDB number may have: the power of ten of its first significant digit. */
 export const NUMBER_EXPONENT_MIN = -130;
 export const NUMBER_EXPONENT_MAX = 125;
 
@@ -66,7 +63,7 @@ export const STATEMENT_LENGTH_MAX = 8192;
  */
 export const SELECT_RANGES_MAX = 1000;
 
-/** How many writes, and how many keys to read, one batch may have over all its tables. */
+/** How many writes one BatchWriteItem may have over all its tables, and how many statements one PartiQL batch. */
 export const BATCH_WRITES_MAX = 25;
 export const BATCH_KEYS_MAX = 100;
 /**

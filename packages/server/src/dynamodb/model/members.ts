@@ -1,6 +1,6 @@
 /**
- * The request fields (*members*, in Amazon's term) that several operations share. Each enum has the order in which
- * Amazon's error messages list it.
+ * The request fields (*members*, in Amazon's term) that several operations share. The values of each enum are in the
+ * order in which Amazon's error messages list them.
  */
 import { asObject, asString, type JsonObject } from "./json.js";
 import { EXPRESSION_OPERATORS_MAX, NAME, OLDER_OPERANDS_MAX, PLACEHOLDERS_MAX } from "./limits.js";
@@ -36,9 +36,9 @@ export const tableCalled = {
 };
 
 /**
- * The validator for a request field that holds an item or a key. It only requires a JSON object. The content is checked
- * later, by `readItem`, because Amazon reports errors in attribute values only after those in the lengths and enums of
- * all request fields.
+ * The validator for a request field that maps names to attribute values, such as an item or a key. It only requires a
+ * JSON object. The content is checked later, by `readItem` or `readValue`, because Amazon reports errors in attribute
+ * values only after those in the lengths and enums of all request fields.
  */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
 /**

@@ -1,7 +1,6 @@
 /**
  * Wraps a function so that its result is cached by the identity of its argument, for as long as that object lives. The
- * argument must not change afterwards, which holds for the attribute values, expressions and table definitions that
- * this is used with.
+ * argument, such as an item, an expression or a table's definition, must not be modified afterwards.
  */
 export function remembered<Of extends object, Derived>(derive: (of: Of) => Derived): (of: Of) => Derived {
   const known = new WeakMap<Of, Derived>();

@@ -25,8 +25,8 @@ export interface Bounds {
   readonly min?: number;
   readonly max?: number;
   /**
-   * Selects the short form of the error for a violated bound, which Amazon uses for a few fields: it leaves the value
-   * out, and spells the path as the request does.
+   * Selects the short form of the error for a violated bound, which Amazon uses for a few fields. It leaves the value
+   * out, and spells field names as the request does (`Limit`), and not with a lower-case first letter.
    */
   readonly isTerse?: boolean;
 }
@@ -35,8 +35,8 @@ const VIOLATIONS_MAX = 10;
 /** How many elements of one list or map an error message quotes. */
 const SHOWN_MAX = 200;
 /**
- * When an error message quotes an invalid list or map, this is the most values that it formats, counted over all
- * levels. It only bounds the work: `echo` truncates the quoted text, and this many values would not fit into it anyway.
+ * When an error message quotes an invalid list or map, this is the most values that are formatted, counted over all
+ * levels. It only saves work: the text of this many values is longer than what `echo` keeps of a quote anyway.
  */
 const SHOWN_PARTS_MAX = 8192;
 /**

@@ -7,7 +7,7 @@ export interface Table {
   readonly name: string;
   /** The table's ID, a UUID. A table that is created again under the same name has another ID and another bucket. */
   readonly id: string;
-  /** The ordered bucket that holds the table's items. */
+  /** The bucket that holds the table's items. It is *ordered*: the items under one key are sorted by a sort key. */
   readonly bucket: string;
   readonly createdAtMs: number;
   /**
@@ -23,7 +23,7 @@ export interface Table {
   readonly key: KeySchema;
   readonly localIndexes: readonly Index[];
   readonly globalIndexes: readonly GlobalIndex[];
-  /** The attribute that says when an item expires. */
+  /** The name of the attribute that holds an item's expiry time, in seconds since the epoch. Absent if TTL is off. */
   readonly ttlAttribute?: string | undefined;
   /** The table's streams, oldest first. Only the last one can be enabled. */
   readonly streams: readonly Stream[];
@@ -68,7 +68,10 @@ export interface GlobalIndex extends Index {
    * index which is created again under the same name does not get the entries of the old one.
    */
   readonly id: string;
-  /** `CREATING` until the items that existed before the index have been added to it. */
+  /**
+   * For an index that was added to an existing table, `CREATING` until enough members have indexed the table's items to
+   * serve queries.
+   */
   readonly status: "CREATING" | "ACTIVE";
   readonly capacity: Capacity;
 }

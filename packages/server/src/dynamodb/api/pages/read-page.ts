@@ -1,4 +1,4 @@
-/** Fills a page from the node's ranges, scans and indexes. */
+/** Reads one page of a Query or a Scan: adds stored items to a `Page` until it is full, or none are left. */
 import { hashOfId, partOfHash } from "@kvorum/core";
 import { invalid } from "../../model/errors.js";
 import { Page } from "../../model/pages/page.js";
@@ -14,8 +14,8 @@ import { storedItems } from "./sources.js";
 export interface PageRead {
   readonly page: Page;
   /**
-   * The `LastEvaluatedKey`, after which the next page begins. It is set only if a limit on items or bytes has ended the
-   * page, even if no item follows.
+   * The `LastEvaluatedKey`, after which the next page begins. It is set whenever a limit on items or bytes has ended
+   * the page, even if no item follows, and is undefined otherwise.
    */
   readonly lastKey: Item | undefined;
 }

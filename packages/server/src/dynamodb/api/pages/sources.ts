@@ -1,4 +1,7 @@
-/** Where the items of a Query or a Scan come from. Each source gives stored items in order, a batch at a time. */
+/**
+ * Reads the stored items for a Query or a Scan from the table or from one of its indexes, in the order of the response,
+ * a batch at a time.
+ */
 import type { IndexQuery, ItemPage, PageQuery, Reply } from "@kvorum/core";
 import type { KeyRange } from "../../model/expressions/key-condition.js";
 import { indexIdOf } from "../../model/items/index-keys.js";
@@ -16,7 +19,7 @@ import { inStep } from "../steps.js";
 import { fillFromCandidates, placeOf } from "./local-index.js";
 
 type Batches = AsyncIterable<readonly Uint8Array[]>;
-/** Returns how many more items the page that is being filled can take, so that the next batch asks for no more. */
+/** Returns how many items the next batch should ask for: normally as many as the page being filled can still take. */
 type Room = () => number;
 
 const BATCH_ITEMS_MAX = 1_000;

@@ -11,15 +11,16 @@ import { sizeOf } from "./evaluate.js";
 import { isSamePath } from "./tree.js";
 import type { Action, Comparator, Condition, Operand, Path, Term, Test } from "./tree.js";
 
-/** A function or an operator with its operands. Keywords are in upper case. */
+/** A function or an operator with its operands. If `name` is a keyword, such as AND or BETWEEN, it is in upper case. */
 export interface Call {
   readonly name: string;
   readonly args: readonly Syntax[];
 }
 
 /**
- * A node of the parsed syntax. An invalid operand becomes a `problem` node, and is not reported at once, so that a
- * condition's errors are reported from left to right.
+ * A node of the syntax tree of an expression or a PartiQL statement. An operand that uses an undefined placeholder
+ * becomes a `problem` node with the error's message, and so do the operands after it. It is thrown only when the tree
+ * is checked, so that a condition's errors are reported from left to right.
  */
 export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue } | { readonly problem: string };
 
@@ -204,7 +205,7 @@ type Branches = Map<string | number, Branches>;
 
 /**
  * Adds a document path to a prefix tree of paths. Returns false if it clashes with one that is already there: one of
- * the two is a prefix of the other, or one takes a value for a list which the other takes for a map.
+ * the two is a prefix of the other, or they use the same value as a list and as a map, as `a[0]` and `a.b` do.
  */
 function isAddedTo(root: Branches, path: Path): boolean {
   let branches = root;
@@ -222,8 +223,8 @@ function isAddedTo(root: Branches, path: Path): boolean {
 }
 
 /**
- * Throws if two of an expression's document paths overlap, as `a` and `a.b` do, or if they take one value both for a
- * list and for a map, as `a[0]` and `a.b` do.
+ * Throws if two of an expression's document paths overlap, as `a` and `a.b` do, or if they use the same value as a list
+ * and as a map, as `a[0]` and `a.b` do.
  */
 export function checkDisjoint(paths: readonly Path[]): void {
   const taken: Branches = new Map();

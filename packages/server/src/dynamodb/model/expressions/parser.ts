@@ -74,8 +74,8 @@ class Parser extends Grammar {
   }
 
   unexpected(): DynamoError {
-    // The message quotes the tokens before and after the wrong one. Where there is none, the excerpt runs to that end
-    // of the source, including its blanks.
+    // The message quotes the wrong token with its two neighbours. If it is the first or the last token, the quote runs
+    // to the start or the end of the source, including any blanks there.
     const next = this.tokens[this.at + 1];
     const near = this.source.slice(this.tokens[this.at - 1]?.start, next && next.start + next.text.length);
     return invalid(`Syntax error; token: "${this.peek() || "<EOF>"}", near: "${near}"`);
@@ -83,7 +83,8 @@ class Parser extends Grammar {
 
   /**
    * Ends the parsing, and returns `parsed`. Throws if tokens are left, or if the parser has put off reporting an error,
-   * such as a reserved word. Those wait until now, because Amazon reports a syntax error anywhere before them.
+   * such as a reserved word. Those wait until now, because Amazon prefers to report a syntax error, wherever that is in
+   * the expression.
    */
   whole<T>(parsed: T): T {
     if (this.peek() !== "") throw this.unexpected();
@@ -111,7 +112,7 @@ class Parser extends Grammar {
 
   protected predicate(): Syntax {
     const followsParenthesis = this.peek(-1) === "(";
-    // Parentheses at the start may enclose a condition, or only its first operand.
+    // Parentheses at the start may enclose a condition, as in `(a = b)`, or only its first operand, as in `(a) = b`.
     const left = this.sees("(") ? this.parenthesized(() => this.condition()) : this.operand();
     const parsed = this.comparison(left) ?? left;
     if ("name" in parsed || (followsParenthesis && this.sees(")"))) return parsed;

@@ -1,5 +1,6 @@
 /**
- * Applies an update to an item. Every right side and every list index refers to the item as it was before the update.
+ * Applies an update expression to an item. The values that it reads, such as `b` in `SET a = b`, and its list indexes
+ * all refer to the item as it was before the update.
  */
 import { type DynamoError, invalid } from "../errors.js";
 import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
@@ -25,8 +26,8 @@ export const updatedPaths = (update: Update): Path[] => update.map((action) => a
 
 /**
  * A value of the type that an update's action writes, so that an update which would give an index's key attribute the
- * wrong type can be rejected before the item is read. It is the action's literal value, or a made-up one for a sum or a
- * `list_append`. Undefined for a REMOVE, and if the type depends on the stored item.
+ * wrong type can be rejected before the item is read. It is the action's literal value, or a made-up one for `+`, `-`
+ * and `list_append`. Undefined for a REMOVE, and if the type depends on the stored item.
  */
 export function sampleOf(action: Action): AttributeValue | undefined {
   if (action.op !== "SET") return action.op === "REMOVE" ? undefined : action.value;

@@ -99,7 +99,10 @@ export function consumedCapacity(
   };
 }
 
-/** The `ConsumedCapacity` of a request over several tables: a list with one entry for each. */
+/**
+ * The response's `ConsumedCapacity` for a batch or a transaction: one entry for each table, with the sum of its
+ * `usages`. Undefined if the request has not asked for it.
+ */
 export function consumedByTable(
   metering: Metering,
   usages: readonly (readonly [tableName: string, usage: Usage | undefined])[],

@@ -12,8 +12,8 @@ interface Versions {
 
 /**
  * Estimates the cost of merging an item's concurrent versions, as the bytes of JSON that would take as long to process.
- * Costly merges run in a worker process. With many versions, the cost grows faster than their total size, because a
- * merge compares each version with every other.
+ * Costly merges run in a worker process. With more than four versions, the sum of their costs is multiplied by a
+ * quarter of their number, because a merge compares each version with every other.
  */
 export const weightOfAll = ({ versions }: Versions): number =>
   versions.reduce((sum, { value }) => sum + weightOf(value), 0) * Math.max(1, versions.length / 4);

@@ -1,4 +1,7 @@
-/** What an index holds of an item, and which values a write may give the attributes of an index's key. */
+/**
+ * Works out whether an item belongs in a secondary index, and which of its attributes the index holds. It also rejects
+ * a write that gives an index's key attribute an invalid value.
+ */
 import { invalid, itemMismatch } from "../errors.js";
 import { project } from "../expressions/project.js";
 import type { Index } from "../table.js";

@@ -1,4 +1,7 @@
-/** A table's indexes as the node needs them: for each, the function from a stored item to its place in the index. */
+/**
+ * Turns a table's secondary indexes, and the hidden one for its TTL attribute, into the definitions from which the node
+ * builds them. Each has a function that computes a stored item's key in that index.
+ */
 import { mergedOnce, type IndexDefinition, type IndexedValue, type Primitives, type Sibling } from "@kvorum/core";
 import { remembered } from "../remembered.js";
 import { isGlobal, type Index, type Table } from "../table.js";
@@ -18,7 +21,10 @@ import { ITEM_TYPE } from "./stored.js";
  */
 export const indexIdOf = (index: Index): string => (isGlobal(index) ? index.id : `local ${index.name}`);
 
-/** The item's key in an index, as sortable texts. Undefined if the index leaves the item out. */
+/**
+ * The item's key in an index: one text for each key attribute, encoded so that the texts sort like the values.
+ * Undefined if the index leaves the item out.
+ */
 export function indexKeyOf(schema: KeySchema, item: Item): string[] | undefined {
   if (!isIndexed(schema, item)) return undefined;
   const parts: string[] = [];
@@ -73,8 +79,9 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
 
 /**
  * Whether merging an item's concurrent versions may give it an index key that none of them has, so that the merged item
- * must be indexed too. `names` are the attributes that index keys use. It may if the versions differ in one of those,
- * or if one is a number: two equal numbers may be concurrent increments, which the merge adds up.
+ * must be indexed too. `names` are the indexed attributes, apart from the table's own key. It may if the versions
+ * differ in one of those, or if one is a number: two equal numbers may be concurrent increments, which the merge adds
+ * up.
  */
 function mayMove(versions: readonly Sibling[], names: readonly string[]): boolean {
   const items = versions.filter(({ deleted }) => !deleted).map(({ value }) => attributesIn(value, names));

@@ -83,8 +83,9 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
 }
 
 /**
- * Turns key values that a person has typed (numbers in any notation, and bytes in base64) into the key and sort key
- * under which the item is stored. If the table has a sort key and none is given, it stays undefined.
+ * Turns an item's key values, given as plain texts in a REST request (numbers in any notation, and bytes in base64),
+ * into the key and sort key under which it is stored. If the table has a sort key and none is given, it stays
+ * undefined.
  */
 export function namesOfTyped(
   { hash, range }: KeySchema,

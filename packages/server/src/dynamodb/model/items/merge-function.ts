@@ -48,9 +48,9 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
     } catch (error) {
       return refusalOf(error);
     }
-    // The update changes a value that only the merge of the item's versions has, such as a set that combines one
-    // writer's deletions with another's additions. The merged item is first stored as a write of its own, and this
-    // function then runs again for the update. Otherwise concurrent edits of that value would have no common ancestor.
+    // An update may change a value that only the merge of the item's versions has, such as a set that combines one
+    // writer's deletions with another's additions. The merged item is then first stored as a write of its own, and this
+    // function runs again for the update. Otherwise concurrent edits of that value would have no common ancestor.
     if (!input.isPrepared && shown.bytes !== undefined && changesMadeUp(rules.update ?? [], shown)) {
       const settled = versionsOfWrite(hashing, input, rules, shown, shown.bytes, []);
       return ok({ versions: settled.map(asTouch), isPreparation: true, mayDiscard: true });
@@ -85,8 +85,8 @@ export const STORE_MERGE: VersionsFunction<string> = {
 };
 
 /**
- * Whether the item has several concurrent values, and no delete that conflicts with them. Only then may a read have
- * their merge stored in their place, because that would also drop the conflicting delete.
+ * Whether the item has several concurrent values, and no delete that conflicts with them. Only then may a read store
+ * their merge in their place. Storing it replaces all versions, and so would silently drop a conflicting delete.
  */
 export function hasOnlyValues(bucket: string, state: KeyState): boolean {
   const { versions } = conflictStory(bucket, state, 0);
@@ -107,11 +107,12 @@ function repeated(rules: WriteRules, { bytes }: Merged): Made {
 }
 
 /**
- * The versions to store for a write after which there is no item: one tombstone, or nothing. There is always a
- * tombstone if this replica has a value. If it has none, only a client's delete writes one, and not even that if this
- * is its first attempt and a quorum has found no item. Without a quorum, the other side of a network partition may have
- * the item. And the tombstone of a retry lets an earlier attempt that arrives late be recognized, so that it does not
- * delete a later item.
+ * The versions to store for a write after which there is no item: one tombstone, or nothing. If any of the item's
+ * `versions` has a value, there is a tombstone. Otherwise only a client's delete writes one, in two cases:
+ *
+ * - The versions were not read from a quorum, so the other side of a network partition may have the item.
+ * - The delete may be a retry. By its tombstone, an earlier attempt that arrives late is recognized, and does not
+ *   delete a later item.
  */
 function deletion(
   { versions, isFromQuorum, attempt, operation }: FunctionInput<Merging>,
@@ -156,9 +157,9 @@ function reaches(update: Update, { steps }: OpenPath): boolean {
  * reflects: all of them, or none if the merged item is only being stored ahead of the update.
  *
  * A put resolves all of the item's conflicts. An update resolves those at the paths that it assigns or removes. If it
- * changes a set that one writer has emptied while others added to it, it resolves that conflict too. It keeps the
- * others. A delete that conflicts with the item also stays as a sibling, unless it is the newest version, in which case
- * the update has found no item.
+ * changes a set that one writer has emptied while others added to it, it resolves that conflict too. It keeps the other
+ * conflicts. It also keeps a delete that conflicts with the item as a sibling, unless that is the newest version, in
+ * which case the update has found no item.
  */
 function versionsOfWrite(
   hashing: Hashing,

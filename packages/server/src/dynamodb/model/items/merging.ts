@@ -15,8 +15,9 @@ import { meaningOf } from "./update-meaning.js";
 import type { WriteRules } from "./write.js";
 
 /**
- * The merge rules of the bucket that holds an eventually consistent DynamoDB table. With these, the tools in which
- * people resolve conflicts merge an item attribute by attribute, as the DynamoDB API does.
+ * The merge rules of the bucket that holds an eventually consistent DynamoDB table: the whole value (the path "") is
+ * merged attribute by attribute. They are a setting of the bucket, so that Kvorum's other APIs, in which people resolve
+ * conflicts, merge an item as the DynamoDB API does.
  */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
 
@@ -86,9 +87,10 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
 }
 
 /**
- * The value to show if one writer has emptied a set while others have added to it. Deleting a set's last member removes
- * the attribute, which conflicts with those additions. The result has the added members. It also has the deleted ones
- * if the ancestor is unknown, because they cannot be told apart then.
+ * The value to show for a conflict in which one writer has emptied a set while others have added to it; undefined for
+ * any other conflict. Deleting a set's last member removes the attribute, which conflicts with those additions. The
+ * result has the added members. If the common ancestor is unknown, added and deleted members cannot be told apart, and
+ * it has all members of the remaining sets.
  */
 function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json } | undefined {
   const membersIn = (value: Json | undefined, type: SetType): readonly string[] | undefined => {
@@ -113,8 +115,9 @@ export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Whether an attribute has lost its content, and must be removed. A merge may leave a set without members. A value may
- * also become `{}`, because a person who resolves a conflict sees the `S` in `{"S":"a"}` as a field, and may remove it.
+ * Whether an attribute's value has lost its content, and must be removed from the item. A merge may leave a set without
+ * members. A value may also become `{}`: a person who resolves a conflict edits the item as plain JSON, and may remove
+ * the type tag, such as the `S` in `{"S":"a"}`, like any other field.
  */
 function isEmptied(value: AttributeValue): boolean {
   return membersOf(value)?.length === 0 || isDeepStrictEqual(value, {});
@@ -126,10 +129,10 @@ function withoutEmptied(item: Item): Item {
 }
 
 /**
- * The new versions for a write that replaces an item's versions, `replaced`, by the item `value`. `update` has the
- * actions that have produced `value`, and is empty for a put. The write resolves a conflict about the whole item, the
- * conflicts at paths that those actions assign or remove, and those for which `decides` returns true. Other conflicts
- * are kept, as several versions.
+ * The new versions to store when a write replaces an item's versions, `replaced`, by the item `value`. `update` has the
+ * actions that have produced `value`, and is empty for a put. The write resolves a conflict at the item's root, the
+ * conflicts at paths that those actions assign or remove, and those for which `decides` returns true. If other
+ * conflicts remain, further versions are returned, which keep their conflicting values.
  */
 export function versionsAfter(
   { text, keyedHash }: Hashing,
@@ -139,7 +142,8 @@ export function versionsAfter(
   counting: Counting,
   decides: (question: OpenPath) => boolean = () => false,
 ): NewVersion[] {
-  // If the newest version is a delete, the writer has seen no item, even if older versions have one.
+  // If the newest version is a delete, the item counts as missing, even if older versions have a value. The write then
+  // creates it anew, and keeps nothing of those versions.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
   let before: Item | undefined;
   const has = (path: Path): boolean =>
@@ -160,8 +164,8 @@ export function versionsAfter(
 
 /**
  * Whether a write to an eventually consistent table can run without having read the item: it has no condition, and any
- * update actions only add to top-level attributes or set them to literal values. Such a write means the same if it
- * treats the item as absent, and is merged with the item later.
+ * update actions only add to top-level attributes or set them to literal values. Such a write can be applied as if the
+ * item were absent, because a later merge combines it with the versions that it has not seen.
  */
 export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
   const isAddition = (action: Action): boolean =>

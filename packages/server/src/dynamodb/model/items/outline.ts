@@ -30,9 +30,10 @@ const QUOTES_COUNTED_MAX = 32 * 1024;
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
- * Estimates the cost of parsing this JSON, to decide whether the work goes to a worker process. The unit is one byte of
- * JSON that has only short values. Long strings are nearly free to parse, so for a large input the estimate rests
- * mostly on the number of quotes. With very many quotes, it is simply the length.
+ * Estimates the cost of parsing this JSON, to decide whether the work goes to a worker process. The result is the
+ * length in bytes of JSON with only short values that would take as long. Long strings are nearly free to parse, so in
+ * a large input the quotes are counted, as a measure of the number of values, and the length counts little. For a small
+ * input, or one with very many quotes, the result is simply the length.
  */
 export function weightOf(json: Uint8Array | undefined): number {
   if (json === undefined || json.length < OUTLINED_FROM_BYTES) return json?.length ?? 0;

@@ -1,6 +1,6 @@
 /**
- * An item as the value of its record: its canonical JSON, so that a read can send the stored bytes
- * (design/formats/items.md).
+ * Encodes and decodes the value under which an item is stored. That is its DynamoDB JSON in canonical form, so a read
+ * can copy the stored bytes into its response without parsing them (design/formats/items.md).
  */
 import type { Item } from "../values/value.js";
 

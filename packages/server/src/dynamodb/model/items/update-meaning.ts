@@ -16,7 +16,10 @@ export interface UpdateMeaning {
    * element of a list does not count: that is an edit of the list.
    */
   readonly isAssigned: (steps: readonly PathStep[]) => boolean;
-  /** Whether the update adds to the number, or edits the list, at exactly these steps. */
+  /**
+   * Whether the update adds to the number, or edits the list, at exactly this path, which ends in the type tag "N" or
+   * "L".
+   */
   readonly isIncremented: (steps: readonly PathStep[]) => boolean;
   readonly hasIncrements: boolean;
 }
@@ -31,7 +34,8 @@ export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateM
   const incremented = new Set<string>();
   for (const action of update) {
     const { path } = action;
-    // A path into a list is cut off at that list, because the merge treats each element as one value.
+    // An action on a list's element, or on something inside one, counts as an edit of that list, because the merge
+    // treats each element as one value.
     const index = path.findIndex((step) => typeof step === "number");
     const steps = (index < 0 ? path : path.slice(0, index)).flatMap((name, at) => (at === 0 ? name : ["M", name]));
     const edit = index < 0 ? editOf(action) : IN_LIST;
@@ -51,15 +55,15 @@ export const hasIncrement = (update: Update): boolean => update.some((action) =>
 
 interface Edit {
   /**
-   * Whether the action changes a number ("N") or a list ("L") relative to its old value, which the merge of concurrent
-   * versions must be told. Undefined for a set, whose members are merged however they were written, and for an action
-   * that leaves an existing value as it is.
+   * The type of the value that the action changes relative to its old value: a number ("N") or a list ("L"). A merge
+   * can combine such changes with concurrent ones only if the write records them as relative. Undefined for a set,
+   * whose members are merged however they were written, and for an action that leaves an existing value as it is.
    */
   readonly type?: "N" | "L";
   /**
-   * Whether the action treats a missing attribute as zero or as empty, as `ADD` does. False if it starts from another
-   * default, as in `if_not_exists(n, :ten) + :one`. On a missing attribute, it then counts as an assignment, so that a
-   * merge does not add that default once for each concurrent writer.
+   * False if the action may create a missing attribute from a default other than zero or the empty list, as in
+   * `if_not_exists(n, :ten) + :one`, and for an `if_not_exists` or a path alone. On a missing attribute, such an action
+   * counts as an assignment, so that a merge does not add the default once for each concurrent writer.
    */
   readonly startsEmpty: boolean;
 }

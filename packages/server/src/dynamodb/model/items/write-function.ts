@@ -1,7 +1,7 @@
 /**
  * The write of an item in a strongly consistent table, as a function that the proposer (the owner that leads Paxos for
- * the item) runs on the stored item. It runs the functions of one item one after another, so no other write can come
- * between a write's condition and its change. design/formats/items.md describes the encoding.
+ * the item) runs on the stored item. The proposer runs the functions of one item one after another, so no other write
+ * can come between a write's condition and its change. design/formats/items.md describes the encoding.
  */
 import {
   fail,

@@ -23,7 +23,10 @@ export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPD
 
 interface Options {
   readonly condition?: Condition | undefined;
-  /** The actions of an update. Without any, the update only creates the item if it is missing. */
+  /**
+   * The actions of an update. An update without any leaves an item's attributes as they are, and creates a missing item
+   * with only its key.
+   */
   readonly update?: Update | undefined;
   readonly returns?: ReturnValues | undefined;
   /** Whether the error for a failed condition includes the item (`ReturnValuesOnConditionCheckFailure`). */
@@ -43,7 +46,7 @@ export type WriteRequest = Options &
  */
 export interface ItemWrite {
   readonly rules: WriteRules;
-  /** The stored JSON of a put's item. For all other writes, that of the key. */
+  /** The JSON of the item to store for a put. For all other writes, the JSON of the item's key. */
   readonly given: Uint8Array;
 }
 
@@ -72,7 +75,7 @@ export interface Written {
 export interface Applied {
   /**
    * The item's stored JSON after the write; undefined if there is no item. If the write only checks a condition, this
-   * is the very same array that was passed in, and callers compare the two to see that nothing must be stored.
+   * is the very same array that `applyWrite` was given, by which its caller sees that nothing must be stored.
    */
   readonly stored: Uint8Array | undefined;
   readonly written: Written;

@@ -34,7 +34,7 @@ export function boundsOf(term: KeyTerm | undefined): Bounds {
   }
 }
 
-/** The range that has only this text. */
+/** The bounds of a range of stored sort keys that contains only `text`. */
 export const only = (text: string): Bounds => ({ start: text, end: after(text) });
 
 export function isInRange(item: Item, schema: KeySchema, { hash, equal, last }: KeyRange): boolean {

@@ -28,7 +28,10 @@ interface Candidate {
 
 export class FirstInIndex {
   #kept: Candidate[] = [];
-  /** The last item of the page, once the items so far fill one. Items that sort after it are not needed. */
+  /**
+   * The last item of the page, once the items passed to `offer` fill one, and undefined until then. The caller need not
+   * read items that sort after it.
+   */
   last: Uint8Array | undefined;
 
   constructor(
@@ -37,7 +40,7 @@ export class FirstInIndex {
     private readonly range: KeyRange,
   ) {}
 
-  /** The page's items, in the order of the query. They fill the page, unless the index has no more. */
+  /** The first of the items offered so far, in the order of the query, and at most as many as fill one page. */
   get items(): Uint8Array[] {
     return this.#kept.map(({ stored }) => stored);
   }

@@ -1,4 +1,7 @@
-/** One page of a Query or a Scan. Its limits count what is read, before the filter and the projection. */
+/**
+ * Builds one page of a Query or a Scan. Its limits on items and bytes count what is read, before the filter drops items
+ * and the projection drops attributes.
+ */
 import { holds } from "../expressions/evaluate.js";
 import { project } from "../expressions/project.js";
 import { readUnits, sumOf, unitsOf, type Usage } from "../items/capacity.js";
@@ -21,14 +24,19 @@ import { pageKeyOf } from "./start-key.js";
 export const fetchedBytes = ({ isFetched }: Selection, stored: Uint8Array): number =>
   isFetched ? storedSize(stored) : 0;
 
-/** Parses as much of a stored item as the page needs: all of it, or only what the index holds. */
+/**
+ * Parses as much of a stored item as a Query's or Scan's page needs. For an index that projects only some attributes,
+ * those and the keys are enough, unless the request asks for others (`isFetched`). The result may have more.
+ */
 export function neededOf({ table, index, isFetched }: Selection, stored: Uint8Array): Item {
   const isWhole = index === undefined || isFetched || index.projection.type === "ALL";
   return isWhole ? decodeItem(stored) : indexedPartOf(table.key, [index], stored);
 }
 
 export class Page {
-  /** The JSON of the items that have passed the filter. */
+  /**
+   * The JSON of the items for the response: those that have passed the filter, cut down to the projected attributes.
+   */
   readonly shown: Uint8Array[] = [];
   #count = 0;
   #last: Uint8Array | undefined;

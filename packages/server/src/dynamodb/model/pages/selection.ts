@@ -13,7 +13,9 @@ import { checkStartKey } from "./start-key.js";
 
 export interface Asked {
   readonly indexName?: string | undefined;
-  /** Selects the keys of a Query. Without it, all items are read. */
+  /**
+   * The key condition of a Query. A Scan has none, and neither does a SELECT, which works out its key ranges itself.
+   */
   readonly keyCondition?: KeyCondition | undefined;
   readonly filter?: Condition | undefined;
   /**
@@ -33,8 +35,8 @@ export interface Asked {
   /** The most items to read, whether they pass the filter or not. */
   readonly limit?: number | undefined;
   /**
-   * The size at which the page ends, if it is not the usual 1 MB. A PartiQL SELECT may read several key ranges for one
-   * response, and passes what the earlier ones have left of that megabyte.
+   * The size in bytes at which the page ends, if it is not the usual 1 MB. A PartiQL SELECT may read several key ranges
+   * for one response, and passes what the earlier ones have left of that megabyte.
    */
   readonly bytesMax?: number | undefined;
   readonly startKey?: Item | undefined;
@@ -85,8 +87,9 @@ function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index 
 }
 
 /**
- * Throws if a Query's filter names an attribute that the index does not project. A Scan has no such check: its filter
- * sees those attributes as missing, unless whole items are fetched.
+ * Throws if `tested`, the paths in a Query's filter, name an attribute that the index does not project. A Scan has no
+ * such check. Its filter sees those attributes as missing, unless it scans a local index and also asks to get
+ * unprojected attributes back, for which whole items are read.
  */
 export function checkHolds(table: Table, index: Index, tested: readonly Path[]): void {
   const missing = missingIn(table, index, tested).join(", ");

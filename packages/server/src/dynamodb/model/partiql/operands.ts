@@ -33,7 +33,10 @@ const OPERATOR = /^(?:AND|BETWEEN|IN|IS|LIKE|OR)$/i;
 const KEYWORD =
   /^(?:AND|AS|BETWEEN|BY|DELETE|FALSE|FROM|IN|INSERT|INTO|IS|LIKE|LIMIT|MISSING|NOT|NULL|OR|ORDER|REMOVE|RETURNING|SELECT|SET|TRUE|UPDATE|WHERE)$/i;
 
-/** The name by which Amazon's errors refer to an attribute's whole value, as in `root[0]`. */
+/**
+ * The name that Amazon's errors give to the outermost value of a PartiQL literal. For example, `root[0]` is the first
+ * element of a list.
+ */
 const ROOT = "root";
 
 /** The type names that may follow IS, apart from MISSING, each with its DynamoDB type. */
@@ -175,9 +178,9 @@ export abstract class Operands extends Grammar {
   }
 
   /**
-   * Parses a literal. `place` is its path within its attribute, for error messages, and is undefined for a whole item.
-   * A parameter (`?`) may stand for a whole item or attribute, but not for an element inside an attribute's list, set
-   * or map.
+   * Parses a literal. `place` is its path within its attribute, such as `root[0]`, for error messages. It is undefined
+   * for the whole item of an INSERT. A parameter (`?`) may stand for such an item or for an attribute's value, but not
+   * for an element inside that value's list, set or map.
    */
   protected literal(place?: string): AttributeValue {
     if (this.sees("?") && place !== undefined && place !== ROOT)
@@ -230,8 +233,8 @@ export const parametersDiffer = (): DynamoError =>
   invalid("Number of parameters in request and statement don't match.");
 
 /**
- * Whether a number's scale (its decimal places minus its exponent) does not fit into 32 bits. Amazon's PartiQL stores
- * the scale in that size, and reports such a number with another error.
+ * Whether a number's scale (its decimal places minus its exponent) does not fit into 32 bits, as in `1e9999999999`.
+ * Amazon's PartiQL cannot parse such a number, and so does not give the usual error for one that is out of range.
  */
 function isBeyondScale(number: string): boolean {
   const [, fraction = "", exponent = "0"] = /(?:\.(\d*))?e(.+)/i.exec(number) ?? [];

@@ -10,8 +10,8 @@ import { malformed, Operands, parametersDiffer } from "./operands.js";
 import { columnOf, type Ordering, type Returning, type Select, type Statement, type Write } from "./statement.js";
 
 /**
- * Parses a statement, with one value in `parameters` for each `?`. Throws a ValidationException for the errors that do
- * not depend on the table.
+ * Parses a PartiQL statement, with one value in `parameters` for each `?`. Throws a ValidationException if it is
+ * malformed, or has another number of parameters. It is not checked against its table here.
  */
 export function parseStatement(source: string, parameters: readonly AttributeValue[] = []): Statement {
   return new Parser(source, parameters).whole();

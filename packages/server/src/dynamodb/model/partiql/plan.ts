@@ -19,8 +19,8 @@ const allOf = (conditions: readonly Condition[]): Condition => ({ op: "AND", con
 /**
  * Rejects a PartiQL write whose key is incomplete, a write or a SELECT of one item whose key has the wrong type, and a
  * SELECT from an index that is missing or has a multi-attribute key. It uses the error messages that Amazon has for
- * PartiQL. Transactions skip this check: a key of the wrong type cancels them later, with the message that PutItem or
- * GetItem would give.
+ * PartiQL. It is called for a single write, and for each statement of a batch. In a transaction, a key of the wrong
+ * type is found later, and cancels it with the message that PutItem or GetItem would give.
  */
 export function checkStatement(table: Table, statement: Statement): void {
   if (statement.kind === "insert") return checkKeyTypes(table, statement.item);
@@ -48,9 +48,10 @@ function indexOf(table: Table, { index: name }: Select): Index | undefined {
 }
 
 /**
- * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. Except in an
- * INSERT, the WHERE must give the item's whole key. A DELETE of a missing item succeeds, whatever other conditions its
- * WHERE has.
+ * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. Except in
+ * an INSERT, the WHERE must give the item's whole key. A DELETE of a missing item succeeds, whatever other conditions
+ * its WHERE has. An eventually consistent table allows no conditions, so there this throws for all but a DELETE by key
+ * alone.
  */
 export function planStatement(
   table: Table,
@@ -104,8 +105,8 @@ export function planSelect(table: Table, select: Select, isConsistent: boolean):
   if (index && reads && where && isPlainQuery(where, index.key)) checkHolds(table, index, pathsOf(where));
   const projection = paths && [...new Set(paths.map(([name]) => name))].map((name): Path => [name]);
   const selection = selectionOf(table, { indexName, projection, isConsistent, isReverse: reads?.isForward === false });
-  // The whole WHERE becomes the filter. It is added after `selectionOf`, which would reject a filter that names key
-  // attributes, as for a Query.
+  // The whole WHERE becomes the filter, because the ranges may hold more items than it selects. It is added after
+  // `selectionOf`, so that the checks for the filter of a Query or a Scan do not apply to it.
   return { selection: { ...selection, filter: where }, ranges: reads?.ranges ?? [undefined] };
 }
 

@@ -1,4 +1,4 @@
-/** The ranges of keys that a SELECT reads, in the order of its ORDER BY (I460). */
+/** Works out from a PartiQL SELECT's WHERE which ranges of keys it must read, and sorts them by its ORDER BY (I460). */
 import { invalid } from "../errors.js";
 import { holds } from "../expressions/evaluate.js";
 import type { KeyRange } from "../expressions/key-condition.js";
@@ -20,8 +20,8 @@ export interface Reads {
 }
 
 /**
- * One range of keys that a SELECT reads, as one comparison for each of the key's first attributes, beginning with the
- * partition key. Only the last comparison may be other than an equality.
+ * One range of keys that a SELECT reads: a comparison on the partition key, and then one on each following key
+ * attribute that is narrowed, as in `pk = 1` and `sk > 5`. Only the last comparison may be other than an equality.
  */
 type Branch = readonly KeyTerm[];
 
@@ -122,7 +122,7 @@ function precedes(a: KeyTerm, b: KeyTerm): boolean {
 
 /**
  * Whether the item's sort key equals the bound at which the range ends, in the direction in which it is read, so that
- * no further item can follow. This holds only for a table, and not for an index, whose keys are not unique.
+ * no further item can follow. Use it only for a range of a table: in an index, further items may have the same key.
  */
 export function endsRange(item: Item, { last }: KeyRange, isForward: boolean): boolean {
   if (last === undefined || last.operator === "begins_with") return false;
@@ -146,8 +146,8 @@ function checkUnordered(where: Condition | undefined, order: readonly Ordering[]
  * Checks that ORDER BY asks for the order in which the items are read, since they are never sorted afterwards. So it
  * may leave out an earlier key attribute only if that has a single value.
  *
- * @param counts For each of the first key attributes, the most values that the WHERE allows it for one value of those
- * before it; Infinity if it allows a range.
+ * @param counts For each key attribute, in the key's order: the most values of it that are read together with one value
+ * of the attributes before it. Infinity or missing if it is not limited to a list of values.
  */
 function checkOrder(order: readonly Ordering[], schema: KeySchema, counts: readonly number[]): void {
   const names = [...schema.hash, ...schema.range].map(({ name }) => name);

@@ -21,8 +21,8 @@ export interface Select {
 }
 
 /**
- * The attribute name under which a selected path appears in a row. Rows are flat: `SELECT a.b, c[0]` gives the
- * attributes `b` and `c[0]`.
+ * The attribute name under which a selected path appears in a row. Except in a transaction, rows are flat: `SELECT a.b,
+ * c[0]` gives the attributes `b` and `c[0]`.
  */
 export function columnOf(path: Path): string {
   const named = path.slice(path.findLastIndex((step) => typeof step === "string"));

@@ -1,4 +1,7 @@
-/** Finds the keys in a WHERE: the one item that a write names, or the terms that limit what a SELECT reads. */
+/**
+ * Finds the keys in a PartiQL WHERE: the one item that a write names, or the comparisons on key attributes that limit
+ * what a SELECT must read.
+ */
 import { invalid } from "../errors.js";
 import { holds } from "../expressions/evaluate.js";
 import { isKeyOperator, MIRRORED } from "../expressions/key-condition.js";
@@ -64,7 +67,10 @@ function valueFixedBy(condition: Condition, name: string): AttributeValue | unde
   return term?.operator === "=" ? term.values[0] : undefined;
 }
 
-/** The key of the item that an UPDATE or a DELETE changes. */
+/**
+ * The key of the item that a PartiQL UPDATE or DELETE changes. Throws unless its WHERE has an equality on each key
+ * attribute, or if it gives one of them two different values.
+ */
 export function keyOfWrite(where: Condition | undefined, schema: KeySchema): Item {
   const named = itemNamedBy(where, schema);
   if (named === undefined) throw invalid("Where clause does not contain a mandatory equality on all key attributes");
@@ -76,9 +82,9 @@ export function keyOfWrite(where: Condition | undefined, schema: KeySchema): Ite
 }
 
 /**
- * Whether the WHERE could be a Query's key condition and filter: the partition key appears, and each key attribute
- * appears in at most one of the parts that are joined by AND, which is a comparison or an IN. Like a Query, such a
- * SELECT must not filter by attributes that its index does not project.
+ * Whether the WHERE of a SELECT could be written as a Query's key condition and filter. Of its parts that are joined by
+ * AND, exactly one must name the partition key, and at most one the sort key, and these must be a comparison with
+ * literals or an IN. Like a Query, such a SELECT must not filter by attributes that its index does not project.
  */
 export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   return attributesOf(schema).every(({ name }, at) => {
@@ -121,10 +127,10 @@ export function termsOn(name: string, condition: Condition, known: Item): readon
 }
 
 /**
- * Each of `lists` comes from one part of an AND, and has alternative comparisons that limit the key attribute `name`.
- * Reading by any one list would be correct, because the WHERE is also applied as a filter. So this picks one that reads
- * few items: the shortest list of equalities, or else a lower and an upper bound joined into a BETWEEN, or else the
- * first list.
+ * Chooses by which comparisons a SELECT reads the key attribute `name`. Each of `lists` comes from one part of an AND,
+ * and has comparisons of which the attribute must satisfy at least one. Any one list would be correct, because the
+ * WHERE is also applied as a filter. So this picks one that reads few items: the shortest list of equalities, or else a
+ * lower and an upper bound joined into a BETWEEN, or else the first list.
  */
 function narrowest(name: string, lists: readonly (readonly KeyTerm[])[]): readonly KeyTerm[] | undefined {
   const [fewestKeys] = lists.filter((terms) => terms.every(isEquality)).sort((a, b) => a.length - b.length);

@@ -31,8 +31,8 @@ export interface ShardIterator {
   readonly arn: string;
   readonly position: StreamPosition;
   /**
-   * Records from before this time, in milliseconds since the epoch, are skipped. It is 0 for most iterators. An
-   * iterator `AT_TIMESTAMP` needs this, because a position alone cannot stand for a time that is still to come.
+   * Records from before this time, in milliseconds since the epoch, are skipped. It is 0 except for an iterator of the
+   * type `AT_TIMESTAMP`. That time may be a few seconds ahead, so older records may still be added after `position`.
    */
   readonly fromMs: number;
 }

@@ -10,8 +10,8 @@ const UNITS_MAX = 1_000_000_000_000;
 /** The value with which a request removes a limit of `OnDemandThroughput`. */
 const NO_LIMIT = -1;
 /**
- * The warm throughput (the rate that Amazon promises to serve at once) that is reported for a new table with on-demand
- * billing.
+ * Amazon's default for the warm throughput (the rate that it promises to serve at once) of a table or an index with
+ * on-demand billing, in capacity units per second. At least this is reported for such a table or index.
  */
 const WARM = { read: 12_000, write: 4_000 };
 
@@ -35,7 +35,10 @@ const MISSING_UNITS = {
   update: "ProvisionedThroughput must be specified",
 };
 
-/** A table's capacity after a request. `before` is undefined for a new table. */
+/**
+ * A table's throughput settings after a CreateTable or an UpdateTable with the fields `members`. `before` is undefined
+ * for a new table. Throws if the requested settings are invalid, or do not fit the billing mode.
+ */
 export function tableCapacityOf(
   before: Capacity | undefined,
   members: CapacityMembers,

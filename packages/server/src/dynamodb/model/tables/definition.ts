@@ -1,6 +1,6 @@
 /**
- * What a restore copies of a table: its definition and tags, without the ids, names and times that belong to one table
- * alone.
+ * What a restore copies of a DynamoDB table, and how it builds a table from that. It copies the definition and the
+ * tags, but not what identifies one particular table, such as its name, ID, bucket and time of creation.
  */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";

@@ -19,8 +19,8 @@ export interface TableSize extends Size {
 export interface Moment {
   /**
    * The table status to report. Kvorum completes the creation, update or deletion of a table before it responds, so
-   * DescribeTable always says `ACTIVE`. The other statuses appear only in the response to the change itself, as they do
-   * at Amazon.
+   * DescribeTable always says `ACTIVE`. The other statuses appear only in the response to the change itself, because
+   * Amazon's response has them.
    */
   readonly status: "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
   readonly size?: TableSize;
@@ -112,7 +112,7 @@ function describeCapacity(capacity: Capacity, status: Moment["status"]): object 
       WriteCapacityUnits: provisioned?.write ?? 0,
     },
     OnDemandThroughput: onDemand && { MaxReadRequestUnits: onDemand.read, MaxWriteRequestUnits: onDemand.write },
-    // `Status` is always `ACTIVE`, because Terraform waits until it is.
+    // The warm throughput's `Status` is always `ACTIVE`, because Terraform keeps polling the table until it is.
     WarmThroughput: warm && { ReadUnitsPerSecond: warm.read, WriteUnitsPerSecond: warm.write, Status: "ACTIVE" },
   };
 }

@@ -163,6 +163,6 @@ export function checkEncryption({ SSESpecification }: CreateTable | UpdateTable)
  */
 export interface Occasion {
   readonly nowMs: number;
-  /** A random UUID, from which a new table or a new global index gets its ID. */
+  /** A random UUID, from which a new table, or a global index that is added to an existing one, gets its ID. */
   readonly unique: string;
 }
