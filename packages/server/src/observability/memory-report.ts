@@ -33,8 +33,8 @@ export interface OwnResources {
 }
 
 /**
- * The bytes that one part of the node holds now, by the share of the memory budget that they count toward, such as the
- * cache of records. `keyIndex` and `hashTrees` come on top of the budget.
+ * The bytes that one component of the node, such as the store, holds now. They are listed by category of the memory
+ * budget, such as `records` for the record cache. `keyIndex` and `hashTrees` are not part of the budget.
  */
 export type MemoryUse = Partial<Record<MemoryShare | "keyIndex" | "hashTrees", number>>;
 

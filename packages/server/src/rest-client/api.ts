@@ -248,7 +248,10 @@ export class KvorumApi {
     return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
   }
 
-  /** Applies a JSON Merge Patch to the settings, so it changes only the rules and indexes that it names. */
+  /**
+   * Applies a JSON Merge Patch to a bucket's settings. Whatever it does not name stays, such as other merge rules and
+   * indexes.
+   */
   patchBucket(bucket: string, patch: object): Promise<BucketConfig> {
     return this.submit("PATCH", `/v1/buckets/${bucketSegment(bucket)}`, patch);
   }
@@ -274,7 +277,7 @@ export class KvorumApi {
     return this.json(keyPath(bucket, key, "/explain"));
   }
 
-  /** Returns what a change of the membership would move, without making the change. */
+  /** Estimates how much data would move if the member `name` joined, left or was removed, without doing that. */
   plan(
     change: "join" | "leave" | "remove",
     name: string,
@@ -303,7 +306,7 @@ export class KvorumApi {
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as RemovalView;
   }
 
-  /** Revokes a token, given by its name or id. */
+  /** Revokes the token with this ID, or all tokens with this name. */
   async revokeToken(name: string): Promise<{ readonly revoked: number; readonly link?: string }> {
     const path = `/v1/tokens/${encodeURIComponent(name)}`;
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 200)) as { revoked: number };
@@ -313,7 +316,7 @@ export class KvorumApi {
     return this.json("/v1/risk");
   }
 
-  /** Asks all reachable members to begin a repair. Returns before they have finished. */
+  /** Asks the members to compare their Merkle trees now, and repair what differs. Returns before they have finished. */
   async repair(): Promise<RepairView> {
     return jsonOf(expect(await this.http.send({ method: "POST", path: "/v1/repair" }), 202)) as unknown as RepairView;
   }

@@ -8,7 +8,7 @@ import { jsonOf } from "./replies.js";
 
 export const envelopeType = "application/vnd.kvorum+json";
 
-/** One value of a key, as the envelope shows it. */
+/** One sibling of a key with its metadata, as the HTTP API lists it in JSON. */
 export interface SiblingView extends SiblingDocument {
   readonly origin: Origin;
 }

@@ -1,6 +1,6 @@
 /**
- * An HTTP client for the commands. It differs from `fetch` in two ways: paths are sent exactly as given (`fetch`
- * resolves `..`, which can be a key), and the server can refuse a large body before it is sent.
+ * The HTTP client of the command line. It does not use `fetch`, because paths must be sent exactly as given (`fetch`
+ * resolves `..`, which can be a key), and the server must be able to refuse a large body before it is sent.
  */
 import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import type { Agent as HttpsAgent, AgentOptions } from "node:https";
@@ -23,7 +23,7 @@ export interface HttpClientOptions {
   readonly silenceMs?: number;
   /** The access token, which is sent with every request. */
   readonly token?: string | undefined;
-  /** The certificates for `https:` URLs, if the server's comes from the cluster's own certificate authority. */
+  /** For `https:` URLs: the certificate authority to trust, and the client's own certificate and key, if it has any. */
   readonly tls?: TlsOptions | undefined;
   /**
    * The name of the member that is expected at the URL, if the address comes from the cluster's list of members. The
@@ -32,8 +32,8 @@ export interface HttpClientOptions {
    */
   readonly member?: string | true | undefined;
   /**
-   * Called if the node is unreachable. Resolves with the URL of another member, to which all further requests go, or
-   * with undefined if no other member responds.
+   * Called to fail over from the node at `url`, as when it refuses connections. Resolves with the URL of another
+   * member, to which all further requests go, or with undefined if no other member responds.
    */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
   /** Called for each `Kvorum-Warning` header of a response, except for that of a download. */
@@ -95,8 +95,8 @@ export class HttpClient {
 
   /**
    * Sends a request and reads the whole response. If the server closed the kept-alive connection at that moment, a read
-   * is sent again; a write is not, because it may have arrived. If no connection can be made, the request goes to
-   * another member, provided that `findOther` finds one.
+   * is sent again; a write is not, because it may have arrived. If the connection is refused, or the host is unknown or
+   * has no route, the request goes to another member, provided that `findOther` finds one.
    * @throws ConnectionError if no complete response arrives
    * @throws CliError if a 200 or 404 seems to come from a server that is not a node ({@link isForeign})
    */

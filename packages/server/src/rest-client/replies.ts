@@ -34,9 +34,12 @@ export interface Stored {
    */
   readonly context: string | undefined;
   readonly version?: string | undefined;
-  /** The number of values that the key has after the write. It is more than 1 if concurrent versions remain. */
+  /** How many values the write's coordinator has for the key afterwards: more than 1 if concurrent versions remain. */
   readonly siblings: number;
-  /** The number of unresolved conflicts. Set only after a write of a document. */
+  /**
+   * The number of conflicts that remain in the merged document. Undefined if the response has no such count, as for a
+   * plain put.
+   */
   readonly questions?: number | undefined;
 }
 

@@ -34,7 +34,7 @@ export interface WriteOptions extends QuorumOptions {
   readonly ifAbsent?: boolean | undefined;
   /**
    * In a strongly consistent bucket: write only if the key has this version, given with or without the quotes of its
-   * ETag.
+   * ETag. `*` stands for any version.
    */
   readonly ifVersion?: string | undefined;
   /** The time to live: a duration such as `30m`, a number of seconds, or `none`. */

@@ -1,7 +1,7 @@
 /**
- * Downloads a member's snapshot, and resumes the same snapshot if the connection ends early: because it broke, or
- * because the member closed it while we were busy uploading a file. A new snapshot would not be of the same moment as
- * the other members'.
+ * Downloads a member's snapshot for a backup, and resumes the same snapshot if the connection ends early. It may break,
+ * or the member may close it because the backup command reads nothing while it uploads a file to the destination.
+ * Starting over with a new snapshot would not do, since that would not be of the same moment as the other members'.
  */
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
@@ -34,8 +34,9 @@ export async function downloadSnapshot(ask: Ask): Promise<Readable> {
       return { body, offset };
     };
     try {
-      // `resumed` requests the rest of the download after an error. So `yield*` is not used: it would throw an error of
-      // this stream's consumer into `resumed`, which would take it for a broken connection.
+      // `resumed` yields the download's chunks, and requests the rest if it catches an error. They are passed on in a
+      // loop and not with `yield*`, which would throw an error of this stream's consumer into `resumed`, where it would
+      // be taken for a broken connection.
       for await (const chunk of resumed(first.body, PAUSES_MS, rest)) yield chunk;
     } finally {
       // Requesting the offset after the last byte tells the member to delete the snapshot. If that request fails, the

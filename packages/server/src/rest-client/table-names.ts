@@ -101,8 +101,8 @@ export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
 /**
  * The internal bucket that stores the items of the DynamoDB table `name`; undefined if there is no such table, or if
  * the token may not see it.
- * @throws CliError if the node cannot tell, as when it is overloaded or reaches no majority, so that a table is not
- * taken for an empty bucket
+ * @throws CliError if the node responds with 503, as when it is overloaded or reaches no majority. A command would
+ * otherwise take a table's name for that of an empty bucket.
  */
 export async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (!isName(name)) return undefined;

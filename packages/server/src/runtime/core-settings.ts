@@ -4,8 +4,8 @@ import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
 /**
- * The share of the disk that the journal of deduplication records, by which retries are recognized, may take. The
- * store's log needs as much again for their obsolete copies until it is compacted, and the values need the rest.
+ * The fraction of the disk that the journal of deduplication records, by which retries are recognized, may take. Its
+ * outdated entries can take as much again in the store's log until that is compacted, and the values need the rest.
  */
 const JOURNAL_SHARE_OF_DISK = 1 / 4;
 

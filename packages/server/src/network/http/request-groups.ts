@@ -79,7 +79,8 @@ export class RequestGroups {
     this.#timer = undefined;
     this.#expectedSize *= DECAY;
     for (const step of this.#waiting.splice(0)) step();
-    // Requests that needed no other member have their responses already. These are sent now, and not a turn later.
+    // A request that had nothing to wait for, neither another member nor the disk, has its response already. Such
+    // responses are sent now, and not a turn later.
     this.answerAll();
   };
 

@@ -12,7 +12,7 @@ const SMALL_BYTES = 256 * 1024;
 /**
  * How long a large request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it
  * shrinks to what is in use. A request that takes this long is probably waiting for a member that is down, and must not
- * keep other requests out. While requests are waiting for this node's CPU (`Room.isWorking`), the lapse is postponed.
+ * keep other requests out. The lapse is postponed while `Room.isWorking` reports that requests are waiting for the CPU.
  */
 const RESERVED_MS = 2_000;
 
@@ -39,9 +39,9 @@ export class Room {
   ) {}
 
   /**
-   * Admits waiting requests, in order, as far as they fit. That happens in a later turn of the event loop: reads from
-   * this node's own store may finish synchronously, so otherwise all waiting requests would collect their results
-   * before any response was sent.
+   * Admits waiting requests, in order, as far as they fit. That happens in a later turn of the event loop, so that
+   * earlier responses can be sent first. Reads from this node's own store may finish synchronously, and otherwise the
+   * results of all waiting requests could pile up in memory before any was sent.
    */
   admit(): void {
     if (this.#isAdmitting || this.waiting.size === 0) return;
@@ -69,8 +69,8 @@ export interface Applicant {
 export class Reservation {
   #bytes = 0;
   /**
-   * The part of the reserved memory that really holds data. The reservation shrinks to this when it lapses, which a
-   * large one normally does after `RESERVED_MS`.
+   * The bytes of data that the request has reported through {@link keep}. A large reservation shrinks to this amount,
+   * normally after `RESERVED_MS`, so that others can have the memory which it does not use.
    */
   #keptBytes = 0;
   #hasLapsed = false;
@@ -100,7 +100,7 @@ export class Reservation {
     });
   }
 
-  /** Tries to admit the request now, and returns false if it has to wait. Only this file may call it. */
+  /** Reserves the request's memory now, or returns false if it has to wait for that. Only this file may call it. */
   enter(): boolean {
     const { room, applicant } = this;
     const bytes = applicant.wantedBytes();

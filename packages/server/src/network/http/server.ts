@@ -22,20 +22,20 @@ import { responseToUpgrade, takesUpgrade } from "./upgrades.js";
 export interface HttpServerOptions {
   readonly clock: Clock;
   readonly metrics: HttpContext["metrics"];
-  /** Overrides for the default limits. */
+  /** Overrides for the default limits on connections, memory, sizes and timeouts. */
   readonly limits?: Partial<HttpLimits>;
   readonly log?: Log;
   readonly faults?: Faults;
   readonly memoryGauge?: MemoryGauge;
-  /** Writes a line to the log for each request. */
+  /** Whether each request is written to the log, at the level `debug`. */
   readonly logsRequests?: boolean;
   /**
-   * Whether requests are waiting for the CPU. While they are, the memory that is reserved for processing a large body
-   * is not given to other requests after the usual time, because admitting more requests would only fill the heap (see
-   * {@link Room}).
+   * Whether long work of requests, such as parsing, is waiting for its turn on the CPU. A request with a large body
+   * normally loses its memory reservation after a while, so that others can start (see {@link Room}). It keeps it while
+   * this is true, because admitting more requests would only fill the heap.
    */
   readonly isWorking?: () => boolean;
-  /** Adds TLS to a listener; undefined for plain HTTP. */
+  /** Makes a listening server of Node.js use TLS. It is called for each API's port. Undefined for plain HTTP. */
   readonly secure?: ((server: Server) => void) | undefined;
   /**
    * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
@@ -47,7 +47,8 @@ export interface HttpServerOptions {
 /** An API that is served on a port of the HTTP server, such as the REST API or the DynamoDB API. */
 export interface HttpApi {
   /**
-   * Handles one request. It must use an `HttpExchange`, which waits for the earlier requests of the same connection.
+   * Handles one request. It must start it with `begin` of exchange.ts, which makes it wait until the earlier requests
+   * of the same connection have their responses.
    */
   serve(request: IncomingMessage, response: ServerResponse): void;
   /** Builds the error response for bytes that could not be parsed as a request, or that did not arrive in time. */
@@ -91,7 +92,7 @@ export class HttpServer {
   }
 
   /**
-   * The bytes that the HTTP server uses of two shares of the node's memory budget: `connections` for open connections
+   * The bytes that the HTTP server holds, by category of the node's memory budget: `connections` for open connections
    * with their request bodies and unsent responses, and `reads` for the values that requests are collecting.
    */
   memoryUse(): Record<"connections" | "reads", number> {

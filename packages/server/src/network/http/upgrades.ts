@@ -9,9 +9,9 @@ import type { ServerOptions, WebSocket } from "ws";
 const upgraded = new WeakSet<IncomingMessage>();
 
 /**
- * Whether to accept a request's `Upgrade` header, after which the server parses nothing more on that connection. Only
- * WebSockets are accepted: curl and Java offer an upgrade to HTTP/2 (h2c) with ordinary requests, whose bodies and
- * following requests must still be parsed.
+ * Whether to accept a request's `Upgrade` header, after which the server parses nothing more on that connection. Only a
+ * WebSocket is accepted, and only on the routes that serve one. curl and Java offer an upgrade to HTTP/2 (h2c) with
+ * ordinary requests, whose bodies and following requests must still be parsed.
  */
 export function takesUpgrade(request: IncomingMessage): boolean {
   const { method, headers, url = "" } = request;
@@ -22,8 +22,8 @@ export function takesUpgrade(request: IncomingMessage): boolean {
 }
 
 /**
- * The routes that accept a WebSocket. Others ignore an `Upgrade` header, because their long responses need the handling
- * of the socket that Node.js removes in an upgrade.
+ * The routes that accept a WebSocket. Others ignore an `Upgrade` header, because after an upgrade the HTTP server of
+ * Node.js no longer manages the socket, and long responses rely on that.
  */
 const UPGRADED_PATH = /^\/v1\/(?:link|client)(?:\?|$)/;
 
@@ -70,14 +70,14 @@ export function offers({ headers }: IncomingMessage, protocol: string): boolean 
 }
 
 /**
- * Completes the WebSocket handshake on the request's socket, and passes the result to `take`. If the request's headers
- * are invalid, it writes nothing and returns the error message.
+ * Completes the WebSocket handshake on the request's socket, and passes the open WebSocket to the callback `take`. If
+ * the request's headers are invalid, it writes nothing and returns the error message.
  */
 export type Acceptor<T> = (request: IncomingMessage, take: T) => string | undefined;
 
 /**
- * Returns an acceptor for WebSockets of one subprotocol. The package `ws` is not loaded until it is used, since many
- * nodes never need it.
+ * Returns a function that completes the handshake of WebSockets with the subprotocol `protocol`. The package `ws` is
+ * loaded only now, since many nodes never need it.
  */
 export async function webSocketAcceptor(
   protocol: string,

@@ -1,6 +1,6 @@
 /**
- * The error for a client that calls the REST API on the DynamoDB API's port, or the reverse. The two ports are
- * adjacent, and so easy to confuse.
+ * The error for a client that calls the REST API on the DynamoDB API's port, or the reverse. Both speak HTTP, and so
+ * are easy to confuse.
  */
 import type { HttpExchange } from "./exchange.js";
 

@@ -53,10 +53,10 @@ const WRITING_BYTES_MAX = 4 * linkLimits.frameBytesMax;
  */
 const FRAME_BYTES = 512;
 /**
- * How many unsent bytes one WebSocket of a link may hold in addition to its largest message, before it is closed
- * because the other site does not read. A link sends only a limited number of bytes (`windowBytesMax`) that the other
- * site has not confirmed, and a correct site reads them before it confirms them. So no more than that is queued, plus
- * one message, which may have any size.
+ * How many unsent bytes one WebSocket of a link may hold besides its largest message. Beyond that it is closed, on the
+ * assumption that the other site does not read. A link sends only about `windowBytesMax` bytes, or one larger message,
+ * before it waits for the other site to confirm them. So a site that reads before it confirms stays well below this
+ * limit.
  */
 const BESIDE_LARGEST_BYTES_MAX = 4 * linkLimits.windowBytesMax;
 const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_MAX;
@@ -86,9 +86,9 @@ export class Line implements LinkSocket {
   #unsentBytes = 0;
   #writingBytes = 0;
   /**
-   * All frames of one message are queued in the same turn of the event loop, so a turn's bytes stand for the size of a
-   * message, by which the queue may exceed its limit. `#turnBytes` counts those of this turn, and `#largestBytes` is
-   * the most of any turn since the queue was last empty.
+   * The unsent frames may exceed their memory limit by the size of one message, which can consist of many frames. Those
+   * are all passed to `send` in one synchronous run, so the bytes of such a run are taken as the message's size.
+   * `#turnBytes` counts the current run, and `#largestBytes` is the largest since nothing was last left to send.
    */
   #turnBytes = 0;
   #largestBytes = 0;
@@ -131,8 +131,8 @@ export class Line implements LinkSocket {
 
   /**
    * Reports every chunk on the underlying socket `wire` as a sign that the other site is alive, since a whole frame may
-   * take minutes on a slow network. Call this only once `ws` reads that socket: the listener starts the flow of data,
-   * and `ws` would miss bytes.
+   * take minutes on a slow network. Call this only once the package `ws` reads that socket: adding a `data` handler
+   * starts the flow of data, and `ws` would miss what arrives before it listens.
    */
   watch(wire: Duplex): void {
     wire.on("data", () => this.#listener?.heard?.());
@@ -140,8 +140,8 @@ export class Line implements LinkSocket {
 
   send(frame: Uint8Array): void {
     if (this.#state === "closing" || this.isEnded) return;
-    // The limits are checked after this call has returned. The check may close the WebSocket, and the listener must not
-    // be told so in the middle of its own call of `send`.
+    // The limits on unsent bytes are checked in a microtask, after this call has returned. The check may close the
+    // WebSocket, and the link must not be told so in the middle of its own call of `send`.
     if (this.#turnBytes === 0) queueMicrotask(() => this.#endTurn());
     if (this.#unsentBytes === 0) {
       this.#largestBytes = 0;
@@ -175,7 +175,7 @@ export class Line implements LinkSocket {
     this.#cancelDeadline = this.#context.clock.after(delayMs, () => this.end(ending));
   }
 
-  /** Closes the socket at once, drops the unsent frames, and tells the listener why. */
+  /** Closes the WebSocket at once, drops the unsent frames, and reports the reason to the link that uses it. */
   end({ reason, isRefused }: Ending): void {
     if (this.isEnded) return;
     const listener = this.#listener;

@@ -11,8 +11,8 @@ export interface Ending {
 }
 
 /**
- * The header that Kvorum adds when it rejects another site's request to open a link, `GET /v1/link`. By it, the caller
- * distinguishes such a response from the errors of proxies and of other paths, which lack it.
+ * The header that a node adds when its route for links, `GET /v1/link`, rejects another site's request. By it, the
+ * caller distinguishes such a response from the errors of proxies and of other paths, which lack it.
  */
 export const LINK_HEADER = "Kvorum-Link";
 

@@ -18,8 +18,8 @@ export interface LinkTransportOptions extends Pick<LineContext, "clock" | "fault
 }
 
 /**
- * Timeouts for opening a link's WebSocket: `first` for the TCP connection, and `step` for each further step (the
- * proxy's tunnel, TLS, and the upgrade).
+ * Timeouts for opening a link's WebSocket. `first` runs until the TCP connection is open or, with a proxy, its tunnel.
+ * `step` applies to each further step: the TLS handshake and the upgrade.
  */
 const OPENING_MS = { first: 10_000, step: linkLimits.silenceMs - 1_000 };
 const REFUSAL_CHARS_MAX = 4_096;

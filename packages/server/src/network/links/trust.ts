@@ -9,8 +9,8 @@ interface NativeContext {
 }
 
 /**
- * Returns the TLS options for a connection to `url`. Its certificate must be for that host, and come from the
- * certificate authority `ca`, if one is given, or from one that Node.js trusts by default.
+ * Returns the TLS options for a connection to `url`. The server's certificate must be for that host, and come from a
+ * certificate authority that Node.js trusts by default. If `ca` is given, that authority is trusted as well.
  */
 export function trustFor(url: URL, ca: string | undefined): Trust {
   const trust: Trust = {

@@ -29,7 +29,10 @@ export function headerOf(bytes: Buffer): FrameHeader | undefined {
   };
 }
 
-/** Encodes a frame whose header states the protocol version `protocol`, so that a peer of that release can read it. */
+/**
+ * Encodes a `hello` or `refused` frame for a peer of another release, whose protocol version is `protocol`. All
+ * releases can read these two messages, so only the version in the header is changed.
+ */
 export function frameIn(protocol: number, text: TextCodec, message: Hello | Refused): Uint8Array {
   const writer = new Writer(text);
   encodeFrame(allMessages, writer, NO_CLUSTER, { requestId: 0, deadlineMs: 0, message });

@@ -23,8 +23,8 @@ export class ClientRequests implements Waiter {
    */
   #turn = -1;
   /**
-   * How many bytes had been read from the socket when this connection's requests were last let through the request
-   * queue. What was read since then is taken as the size of its waiting requests.
+   * How many bytes had been read from the socket when this connection's requests were last allowed to begin. What was
+   * read since then is taken as the size of the requests that wait, which `HELD_BYTES_MAX` limits.
    */
   #passedBytes = 0;
 
@@ -72,9 +72,9 @@ export class ClientRequests implements Waiter {
   }
 
   /**
-   * Handles the waiting requests of a connection that has closed. If the request queue has been busy for a while
-   * (`isBehind`), they are dropped, because the client has probably given up on them. Otherwise they begin now, except
-   * for those that have waited too long for their timeout.
+   * Called when the connection has closed. Its requests that have not begun yet are dropped if the process has been
+   * backlogged for a while (`isBehind`), because the client has probably given up on them. Otherwise they begin now,
+   * except for those that have already used up too much of their timeout.
    */
   ended(): void {
     if (requestQueue.isBehind) this.#held.length = 0;

@@ -19,12 +19,12 @@ const FRESH_MS = 30_000;
  */
 const ORDINARY = new Set(["ECONNREFUSED", "ECONNRESET", "EPIPE"]);
 
-/** `reason` is OpenSSL's text without its codes and source lines. */
+/** For a TLS error, `reason` is OpenSSL's short description, without the codes and file names that `message` has. */
 type SocketError = NodeJS.ErrnoException & { readonly reason?: string };
 
 export class Obstacles {
   readonly #lines: Turns;
-  /** The last connection error for each address, with the newest last. */
+  /** For each address, the last recorded reason why a connection to it failed. The newest entry is last. */
   readonly #reasons = new Map<Address, { readonly why: string; readonly atMs: number }>();
 
   constructor(
@@ -34,14 +34,19 @@ export class Obstacles {
     this.#lines = new Turns(clock, LINES_MAX);
   }
 
-  /** The most recent connection error, with its address; undefined if there was none lately. */
+  /**
+   * The most recently recorded reason why a connection failed, such as a DNS or TLS error, with its address. Undefined
+   * if none was recorded in the last `FRESH_MS`. A node that reaches no member puts it into its warning.
+   */
   get latest(): string | undefined {
     const address = [...this.#reasons.keys()].at(-1) ?? "";
     const why = this.at(address);
     return why && `${address}: ${why}`;
   }
 
-  /** The recent connection error for this address, if there is one. */
+  /**
+   * Why a connection to this address has failed, such as a DNS or TLS error, if that was recorded within `FRESH_MS`.
+   */
   at(address: Address): string | undefined {
     const known = this.#reasons.get(address);
     return known !== undefined && this.clock.monotonicMs() - known.atMs < FRESH_MS ? known.why : undefined;

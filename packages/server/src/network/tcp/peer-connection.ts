@@ -15,9 +15,8 @@ export class PeerConnection extends FrameConnection implements Pipe {
 
   /**
    * Stops reading from this socket while the process is busy accepting new connections, so that it can accept them
-   * faster. Meanwhile further frames stay in the kernel's buffers. Reading resumes when the request queue lets work
-   * begin again, after about 250 ms at most, unless the connection is also paused because too much waits to be sent on
-   * it.
+   * faster. Meanwhile further frames stay in the kernel's buffers. Reading resumes when no more connections wait, or
+   * after about 250 ms at most, unless this connection is also paused because too much waits to be sent on it.
    */
   pauseWhileAccepting(): void {
     this.socket.pause?.();

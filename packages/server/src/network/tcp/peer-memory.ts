@@ -13,17 +13,17 @@ const CONNECTION_BYTES = 16 * 1024;
  */
 const ADDRESS_SHARE = 3 / 4;
 /**
- * How many connections with large frames may at the same time exceed the memory limit for the peer port's inbound
- * connections, if that limit is small. Several may, because a frame that is arriving cannot be rejected alone: its
- * connection would have to close, and all requests on it would fail.
+ * How many of the peer port's inbound connections may be exempt from their shared memory limit at once, so that large
+ * frames get through even if that limit is small. Several are, because a frame that is arriving cannot be rejected
+ * alone: its connection would have to close, and all requests on it would fail.
  */
 const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
   /**
-   * How many connections without buffered data fit into the share of the memory that one IP address may hold. If that
-   * is below the port's limit on connections, it replaces that limit when each user's share of the connections is
-   * computed.
+   * How many connections without buffered data fit into the part of the memory limit that one IP address may hold. One
+   * user of a grant may open only a fraction of the peer port's connections. That fraction is taken of this number, or
+   * of the port's limit on connections if that is lower.
    */
   readonly connectionsMax: number;
   readonly #budget: MemoryBudget;
@@ -61,7 +61,7 @@ export class ConnectionMemory implements HeldMemory {
   readonly #spareBytes: number;
   readonly #clock: Clock;
 
-  /** `spareBytes` is how much of the shared limit this connection must leave free for new connections. */
+  /** `spareBytes` is how much of the memory limit for all connections this one must leave free for new ones. */
   constructor(account: MemoryAccount, clock: Clock, spareBytes = 0) {
     this.#spareBytes = spareBytes;
     this.#account = account;

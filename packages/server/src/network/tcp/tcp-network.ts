@@ -1,7 +1,7 @@
 /**
- * The network port over TCP. A node opens one connection to each address that it sends requests to, and a second one
- * for gossip if the first is congested. It accepts a limited number of connections from others. Frames that are sent in
- * the same turn of the event loop are written together.
+ * Implements the core's `Network` interface over TCP. A node opens one connection to each address that it sends
+ * requests to, and a second one for gossip if the first is congested. It accepts a limited number of connections from
+ * others. Frames that are sent in the same turn of the event loop are written together.
  *
  * Replies return on the connection of their request. So two nodes that ask each other have two connections, and each
  * can close and reopen its own when no replies arrive, without waiting for TCP to notice a dead connection.
@@ -67,7 +67,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
    * congested, where a heartbeat could wait so long that this node seems down.
    */
   readonly #gossipPeers = new Map<Address, TcpPeer>();
-  /** All open connections, with the time when each was opened: those that send no greeting in time are closed. */
+  /**
+   * All open connections, each with the time when it was opened, so that one can be closed if the other side's
+   * handshake does not arrive in time.
+   */
   readonly #sessions = new Map<TcpSession, number>();
   readonly #clients = new Map<TcpSession, ClientRequests>();
   readonly #frames = frameStats();
@@ -139,8 +142,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   /**
-   * Serves the peer protocol on a connection that another listener has accepted, such as a client's WebSocket on the
-   * HTTP port. That listener limits the number and the memory of its connections.
+   * Serves the peer protocol on an inbound connection: one to the peer port, or a client's WebSocket on the HTTP port.
+   * The caller must limit the number and the memory of such connections.
    */
   adopt(from: Address, open: OpenPipe): TcpSession {
     this.#counts.inbound++;
@@ -187,9 +190,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#obstacles.at(address);
   }
 
-  /**
-   * The memory of the peer port's inbound connections, plus the bytes that wait to be sent on all other connections.
-   */
+  /** The memory of the peer port's inbound connections, plus the bytes that wait to be sent on outbound ones. */
   get memoryBytes(): number {
     let bytes = this.#memory.bytes;
     for (const { pipe } of this.#sessions.keys()) if (pipe.memory === undefined) bytes += pipe.queuedBytes;
@@ -211,8 +212,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       this.#whenClosed.push(done);
       return this.#finishClose();
     }
-    // Clients' requests that are waiting to begin are started first. On closing, each client is told which of its
-    // requests this node has read, and it expects a response to those.
+    // Clients' requests that still wait in the request queue are passed to the node first, so that it can respond to
+    // them. On closing, each client is told the last request that this node has read, and cannot tell whether one up to
+    // that has taken effect if it gets no response.
     for (const requests of this.#clients.values()) requests.proceed();
     this.#whenClosed = [done];
     for (const session of this.#sessions.keys()) session.leave();
@@ -276,9 +278,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   receive(envelope: Envelope, session: TcpSession): void {
     const requests = this.#clients.get(session);
     if (requests !== undefined) return requests.receive(envelope);
-    // While new connections wait to be accepted, reading of other members' requests pauses. Those members can reach a
-    // quorum without this node, so they do not slow down for it, and their writes alone could keep it too busy to
-    // accept connections.
+    // While new connections wait to be accepted, reading of other members' requests pauses. Those members can usually
+    // reach a quorum without this node, so they do not slow down for it, and their writes alone could keep it too busy
+    // to accept connections.
     if (requestQueue.isCrowded && session.side === "acceptor" && envelope.message.kind !== "gossip")
       session.pipe.pauseWhileAccepting();
     this.#options.handler.receive(envelope, session);
@@ -351,7 +353,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
    * lost too. Nothing is reported for a connection that was already replaced, or while the network closes.
    */
   #lose(session: TcpSession): void {
-    // The loss of a connection that carries only gossip is not reported, because no request waits for a reply on it.
+    // The loss of the second connection, for gossip, is not reported, because all that it carries is also sent on the
+    // main one.
     this.#gossipPeers.get(session.address)?.leave(session, this.#clock.monotonicMs());
     const isCurrent = this.#peers.get(session.address)?.leave(session, this.#clock.monotonicMs()) === true;
     if (isCurrent && this.#whenClosed === undefined) {
@@ -391,8 +394,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   #accept(socket: Socket): void {
     const from = formatAddress({ host: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 });
-    // This listener answers HTTP requests and incompatible releases. It is added first, because the session reads the
-    // same bytes, and closes the connection if they are not a valid frame.
+    // This listener sends an error to a client that speaks HTTP, or the peer protocol of an incompatible release. It is
+    // added before the session's, which reads the same bytes, and closes the connection if they are not a valid frame.
     socket.once("data", (first: Buffer) => {
       const answer = answerToHttp(first, this.#options.httpAddress?.() ?? "");
       if (answer !== undefined) socket.write(answer);

@@ -23,19 +23,22 @@ export type TransportLimits = Pick<
 > & {
   /**
    * `peerBytesMax` limits the memory of all inbound connections together. A few connections with large frames may
-   * exceed it, up to a total of `peerOverdraftBytesMax`.
+   * exceed it, as long as all together stay within `peerOverdraftBytesMax`.
    */
   readonly peerBytesMax: number;
   readonly peerOverdraftBytesMax?: number;
 };
 
-/** The limits that follow from a node's budget of memory. */
+/** The limits on the memory and the send queues of the peer protocol's connections, for a node's memory budget. */
 export function transportMemory({ peerBytesMax, peerQueueBytesMax }: MemoryLimits): Partial<TransportLimits> {
   const replyQueueBytesPause = Math.min(limits.replyQueueBytesPause, peerBytesMax / 4);
   return { peerBytesMax, peerQueueBytesMax, replyQueueBytesPause, peerOverdraftBytesMax: ampleMemory.peerBytesMax };
 }
 
-/** The certificates of this node, and of the certificate authority that it trusts. */
+/**
+ * A node's TLS settings. `context` is for the connections that it opens: it holds the node's certificate and key, and
+ * the certificate authority that it trusts.
+ */
 export interface PeerTls extends TlsForServer {
   readonly context: SecureContext;
 }
@@ -55,8 +58,8 @@ export interface TcpNetworkOptions {
    */
   readonly hello: (to?: Address | Hello) => Hello;
   /**
-   * Returns the cluster's ID, or NO_CLUSTER until the node has joined one. When it changes, connections with the old ID
-   * are replaced.
+   * Returns the cluster's ID, or NO_CLUSTER until the node has joined one. An outbound connection that was opened with
+   * another ID is replaced when the next message is sent to its address.
    */
   readonly clusterId: () => bigint;
   readonly handler: NetworkHandler;
@@ -82,11 +85,11 @@ export interface TcpStats {
   readonly bytesReceived: number;
   readonly framesSent: number;
   readonly framesReceived: number;
-  /** Frames that were not sent, because the queue was full or there was no connection. */
+  /** Frames that were not sent, because there was no connection, its queue was full, or they were too large. */
   readonly framesRefused: number;
   /**
    * The numbers of connections that were closed because of invalid bytes (`malformed`), or because one side refused the
-   * other (`refused`), for example for its greeting or because it had too many connections.
+   * other (`refused`), for example because it rejected the handshake or had too many connections.
    */
   readonly malformed: number;
   readonly refused: number;

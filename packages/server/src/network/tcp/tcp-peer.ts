@@ -69,7 +69,7 @@ export class TcpPeer {
     this.#notBeforeMs = Math.min(this.#notBeforeMs, nowMs);
   }
 
-  /** Forgets earlier failures: this node has closed the connection itself, so a new one may be opened immediately. */
+  /** Forgets the failed attempts to connect, so that a new connection may be opened immediately. */
   forgive(): void {
     this.#failures = 0;
     this.#notBeforeMs = 0;

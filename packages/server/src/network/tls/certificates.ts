@@ -33,7 +33,10 @@ interface Loaded {
   readonly pem: CheckedTls["pem"];
   readonly context: SecureContext;
   readonly own: X509Certificate;
-  /** The certificate of the chain that expires first. Its date is the one that the operator is warned of. */
+  /**
+   * Of this node's certificate and the CA certificates above it, the one that expires first. The operator is warned of
+   * its date.
+   */
   readonly firstToEnd: Link;
 }
 
@@ -88,7 +91,7 @@ export class Certificates {
     return { endsAt: endsAtMs, what, refused: this.#failure?.isConfirmed === true ? this.#failure.why : null };
   }
 
-  /** Whether the certificate lists this host name. */
+  /** Whether this node's certificate lists the host name. The HTTP server accepts such a name in a `Host` header. */
   isFor(host: string): boolean {
     return /^[\w-][\w.-]*$/.test(host) && this.#loaded.own.checkHost(host, { subject: "never" }) !== undefined;
   }
@@ -103,7 +106,7 @@ export class Certificates {
     use(this.#loaded.pem);
   }
 
-  /** Stops looking for new files. */
+  /** Stops checking the folder for renewed certificate files. */
   close(): void {
     this.#cancelLook();
   }

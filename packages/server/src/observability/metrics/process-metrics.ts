@@ -10,15 +10,17 @@ const NANOS_PER_SECOND = 1e9;
 type Delays = ReturnType<typeof monitorEventLoopDelay>;
 
 /**
- * prom-client samples the event loop's delay 100 times a second, which wakes the process about as often as the requests
- * of an ordinary load do. So its gauges get their values from a slower timer, without that timer's own interval.
- * Node.js can also measure each turn of the loop without a timer, but then misses stalls in the callbacks of I/O.
+ * Adds prom-client's metrics of the process, but measures the event loop's delay with a slower timer. prom-client's own
+ * would wake the process 100 times a second, about as often as an ordinary load of requests does. The delay is the time
+ * between two runs of the timer, less its interval. Node.js can also measure each turn of the loop without a timer, but
+ * then misses stalls in I/O callbacks.
  */
 export function addProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS });
   const delays = monitorDelays();
   if (delays === undefined) return;
-  // At each scrape, the `collect` of this gauge also sets prom-client's other gauges for the event loop's delay.
+  // At each scrape, the `collect` of this gauge sets prom-client's other gauges for the event loop's delay. It is
+  // wrapped here, to overwrite those afterwards with the values from `delays`.
   const lag = registry.getSingleMetric("nodejs_eventloop_lag_seconds") as Gauge & { collect: () => void };
   const collectLag = lag.collect;
   lag.collect = () => {
@@ -32,7 +34,10 @@ export function addProcessMetrics(registry: Registry): void {
   };
 }
 
-/** Starts a histogram of the times between the ticks of a timer. Undefined in a runtime that cannot do that. */
+/**
+ * Starts measuring the event loop's delay, as a histogram of the times between the runs of a periodic timer. Undefined
+ * in a runtime that does not support that.
+ */
 function monitorDelays(): Delays | undefined {
   try {
     const delays = monitorEventLoopDelay({ resolution: SAMPLE_MS });

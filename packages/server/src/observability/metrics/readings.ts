@@ -1,7 +1,7 @@
 /** Metrics whose numbers are counted elsewhere, and copied when Prometheus asks. */
 import { Counter, Gauge, type Registry } from "prom-client";
 
-/** A metric without labels, and how its value is read from the statistics. */
+/** A metric's name, its help text, and the function that reads its value from the statistics. */
 export type MetricDefinition<Stats> = readonly [name: string, help: string, value: (now: Stats) => number];
 
 export function addGauges<Stats>(

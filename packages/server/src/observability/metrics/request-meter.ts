@@ -46,8 +46,8 @@ export class RequestMeter {
         // `send-again` asks the client to repeat the request, so only the repetition is counted.
         if (answer.kind === "send-again") return link.reply(id, answer);
         const failure = answer.kind === "failed" ? answer.failure : undefined;
-        // Each value that a batch has stored counts as one put. The client sends the batch's other values again as
-        // single puts, which are counted then.
+        // Each value that a batch has stored counts as one put. Its other values are not counted here. The client sends
+        // those that were certainly not stored again as single puts, which are counted then.
         const puts =
           answer.kind === "client-puts-said" ? answer.results.filter((result) => result === "stored").length : 1;
         for (let put = 0; put < puts; put++)
@@ -108,7 +108,7 @@ export class RequestMeter {
     this.metrics.observe(operation, failure?.code ?? (siblings === 0 ? "not-found" : "ok"), seconds);
   }
 
-  /** The number of siblings with a value. The coordinator has already removed expired ones. */
+  /** The number of siblings with a value in a read's result. The coordinator has already removed expired ones. */
   #siblingsOf({ body }: Got): number {
     return body.length === 0 ? 0 : peekLive(new Reader(this.text, body)).valued;
   }

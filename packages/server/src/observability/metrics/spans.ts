@@ -1,6 +1,6 @@
 /**
- * OpenTelemetry: a span for each read and write that a node handles, through any API, with a child span for each
- * replica that it asked.
+ * OpenTelemetry: a span for each read or write of a single key that a node handles, with a child span for each replica
+ * that it asked. Puts that the typed client sends as one batch get none.
  */
 import { namesOf, type Primitives, type Request, type RequestObserver, type Trace } from "@kvorum/core";
 import {
@@ -16,8 +16,8 @@ import {
 import { version } from "../../base/version.js";
 
 /**
- * Returns the observer that creates the spans. Undefined if the process has registered no tracer provider, so that
- * requests then pay nothing for tracing.
+ * Returns the observer that creates an OpenTelemetry span for each read or write of a key on the node named `self`.
+ * Undefined if the process has registered no tracer provider, so that requests then pay nothing for tracing.
  */
 export function spanObserver(self: string, primitives: Primitives): RequestObserver | undefined {
   const tracer = trace.getTracer("kvorum", version);
@@ -26,8 +26,8 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
   if (!isSpanContextValid(tracer.startSpan("probe", { root: true }).spanContext())) return undefined;
   return (request) => {
     const { operation, via, key, startedAtMs } = request;
-    // The peer protocol carries no OpenTelemetry context, so its requests get root spans. The context that happens to
-    // be active when their bytes arrive belongs to another request.
+    // Requests over the peer protocol carry no OpenTelemetry context, and neither do those that the node makes itself,
+    // so they get root spans. The context that happens to be active at that moment may belong to another request.
     const hasParent = via === "http" || via === "dynamodb" || via === "embedded";
     const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
     const span = tracer.startSpan(

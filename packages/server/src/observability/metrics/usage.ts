@@ -8,7 +8,7 @@ import { diskSpace } from "./disk-metrics.js";
 
 const LOOK_MS = 5_000;
 
-/** The node's uptime and its use of the machine. A figure that could not be measured is null. */
+/** The node's uptime and its use of the machine. A figure is null if it could not be measured, or not yet. */
 export interface Usage {
   readonly upMs: number;
   readonly storedBytes: number | null;
@@ -18,8 +18,8 @@ export interface Usage {
 }
 
 /**
- * Starts measuring. `storedBytes` returns the size of the store, if its engine knows it. Otherwise the files in
- * `folder` are added up.
+ * Starts measuring the process's CPU use and the disk of `folder` periodically. `storedBytes` returns the size of the
+ * store, if its engine knows it. Otherwise the files in `folder` are added up.
  */
 export function watchUsage(
   folder: string,

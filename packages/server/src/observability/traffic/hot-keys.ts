@@ -39,7 +39,7 @@ export interface HotKey {
 }
 
 export interface HotKeyReport {
-  /** Reads and writes of single keys per second. */
+  /** All reads and writes of single keys per second on this node, estimated from the sampled requests. */
   readonly requests: number;
   /** The most requested keys, in descending order. */
   readonly keys: readonly HotKey[];
@@ -76,8 +76,8 @@ export class HotKeys {
   }
 
   /**
-   * Starts a new sketch (a set of counters for the most requested keys), and keeps only the previous one besides. A
-   * report adds up those two, so it covers only recent requests.
+   * Starts a new sketch (a set of counters for the most requested keys), and drops all older ones but the last. It is
+   * called periodically, so that a report, which adds up these two sketches, covers only recent requests.
    */
   turn(): void {
     this.#last = this.#current;

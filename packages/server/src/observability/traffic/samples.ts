@@ -18,7 +18,10 @@ const PART_MS = 1_000;
  */
 export type IsFault = (result: string) => boolean;
 
-/** The node's counts of requests since its start. A sample of the traffic is the difference between two of these. */
+/**
+ * The node's counts of reads and writes of single keys since its start. A sample of the traffic is the difference
+ * between two of these.
+ */
 interface Totals {
   readonly reads: number;
   readonly writes: number;
@@ -34,10 +37,11 @@ interface Totals {
 }
 
 /**
- * The fields of a sample, which describes a node's reads and writes of single keys during one interval. `refused`
- * counts those that were rejected as `overloaded`, `failed` those with another error that the cluster caused, and
- * `conflicts` the reads that found siblings. Rates are per second, and latency percentiles are in milliseconds. A
- * percentile is null if there was no such request, and all fields are null for an interval that was not sampled.
+ * The fields of a sample, which describes a node's reads and writes of single keys during one interval. The first five
+ * are requests per second. Of these, `refused` are those rejected as `overloaded`, `failed` those with another server
+ * error, and `conflicts` the reads that found siblings (without those of the DynamoDB API). The others are latency
+ * percentiles in milliseconds, which are null if there was no such request. All fields are null for an interval that
+ * was not sampled.
  */
 export const sampleFields = [
   "reads",
@@ -167,8 +171,8 @@ function totalsOf({ answers, seconds, siblings }: NodeMetrics, isFault: IsFault)
     writes: count(writes, () => true),
     failed: count(all, (result) => isFault(result) && result !== "overloaded"),
     refused: count(all, (result) => result === "overloaded"),
-    // The number of reads that found siblings. The histogram's first bucket is left out, since it has the reads that
-    // found one value.
+    // The number of reads that found siblings, from the histogram of values per read, in which the DynamoDB API's reads
+    // are not counted. Its first bucket is left out, since that has the reads that found one value.
     conflicts: found.reduce((sum, times, at) => (at === 0 ? sum : sum + times), 0),
     readTimes: added(reads.map((operation) => seconds.countsOf(operation))),
     writeTimes: added(writes.map((operation) => seconds.countsOf(operation))),

@@ -30,8 +30,8 @@ export class SlowRequests {
   constructor(readonly clock: Clock) {}
 
   /**
-   * Wraps `log`, so that the slow requests which the node logs are also added to `list`, except for those in its system
-   * bucket.
+   * Wraps `log`, so that the slow requests which the node logs are also added to `list`. Those for the internal bucket
+   * in which nodes keep their own data are left out.
    */
   watching(log: Log): Log {
     return (level, event, about) => {

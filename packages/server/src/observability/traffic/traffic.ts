@@ -1,6 +1,6 @@
 /**
- * What this node knows about its clients' requests of the last hour. Other members ask for it, so that each console
- * shows the whole cluster.
+ * What this node knows about its clients' recent requests: their rates and latencies, the most requested keys, and the
+ * slow requests. Other members ask for it, so that each console shows the whole cluster.
  */
 import { nodeText } from "@kvorum/client/internal";
 import { namesOf, type Clock } from "@kvorum/core";
@@ -13,8 +13,9 @@ export type TrafficTopic = "traffic" | "hot-keys" | "slow-requests";
 
 const HOT_KEYS_MAX = 50;
 /**
- * The count of the most requested (hot) keys starts anew after this many samples of the traffic, which is 30 seconds. A
- * report includes the previous count, and so covers the last 30 to 60 seconds.
+ * The counters of the most requested (hot) keys are replaced by empty ones after this many samples of the traffic,
+ * which is every 30 seconds. A report adds up the current and the previous counters, and so covers the last 30 to 60
+ * seconds.
  */
 const SAMPLES_A_TURN = 2;
 

@@ -23,21 +23,21 @@ const LIMIT_BYTES_MIN = 256 * MIB;
 const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
 /**
  * How little free memory triggers each of the gauge's reactions, in margins (a margin is 30% of the memory limit, at
- * most 600 MiB). `collect`: collect garbage while large requests arrive. `near`: slow down background work. `free`:
- * also empty caches. `full`: refuse new keys. `refuse`: refuse large requests. `exhausted`: refuse even the new records
- * that deletes need. `endWorkers`: end the worker processes.
+ * most 600 MiB). `collect`: collect garbage while large requests arrive. `near`: collect it without them too, and slow
+ * down background work. `free`: also empty caches. `full`: refuse new keys. `refuse`: refuse large requests.
+ * `exhausted`: refuse even the new records that deletes need. `endWorkers`: end the worker processes.
  */
 const LEFT = { collect: 1.3, near: 1, free: 0.7, full: 0.55, refuse: 0.4, exhausted: 0.3, endWorkers: 0.15 } as const;
 /**
- * When the gauge judges whether there is memory for new keys, it does not count on all the freed memory that the
- * allocator has kept: a growing hash table of the key index needs a larger block than the ones that were freed. It
- * takes that memory as unusable, up to this share of the memory in use.
+ * Freed memory that the allocator has kept is fragmented: when a hash table of the key index grows, it needs a larger
+ * block than those that were freed. So when the gauge decides whether there is room for new keys, it treats such memory
+ * as unavailable, up to this fraction of the memory in use.
  */
 const FRAGMENTS_SHARE = 1 / 4;
 /**
- * A garbage collection that only serves to find out whether the memory is full normally waits at least `ms` after the
- * last such collection, and at least `times` as long as that one took, so that their pauses take only a small part of
- * the node's time. It comes sooner only if the memory in use has grown much since.
+ * Garbage can make the memory seem full, so the gauge collects it before it decides to refuse new keys. To keep these
+ * pauses rare, such a collection waits at least `ms` after the last one, and at least `times` as long as that one took.
+ * It comes sooner only if the memory in use has grown much since.
  */
 const JUDGE_AGAIN = { ms: 2_000, times: 30 } as const;
 /**
@@ -48,41 +48,43 @@ const FULL_AGAIN_MS = 10_000;
 /** How often the memory limit of the container or machine is read again, since a container can be resized. */
 const LIMIT_AGAIN_MS = 5_000;
 /**
- * How much memory the gauge counts for the worker processes (which run large merges and patches) even while none runs,
- * because a new one cannot reuse what the node's allocator has kept. It is `bytes`, or the share `shareAboveMin` of
- * what the memory limit has above {@link LIMIT_BYTES_MIN}, if that is less. The few requests that are admitted beyond
- * the usual threshold ({@link FEW_REQUESTS}) may use the share `spare` of it.
+ * The memory that the gauge sets aside for the worker processes (which run large merges and patches) even while none
+ * runs, so that one can be started. It is `bytes`, but at most the fraction `shareAboveMin` of what the memory limit
+ * has above {@link LIMIT_BYTES_MIN}. The fraction `spare` of it is lent to the few large requests that a node still
+ * admits when only its allocator's freed memory would make it refuse them ({@link FEW_REQUESTS}).
  */
 const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3, spare: 0.5 } as const;
 /**
- * The estimated memory cost of a large request, by which it is admitted. While it is parsed, copied and sent to the
- * replicas, it takes about `times` its size. The share `buffers` of that is in buffers, which can reuse freed memory
- * that the allocator has kept.
+ * How the memory that a large request needs is estimated, to decide whether it is admitted. While it is parsed, copied
+ * and sent to the replicas, it takes about `times` its size. The share `buffers` of that is in buffers, which can reuse
+ * freed memory that the allocator has kept, and then add nothing to the size of the process.
  */
 const COST = { times: 6, buffers: 2 / 3 } as const;
 /**
- * Freed memory that the allocator has kept can hold a node above the threshold for refusing large requests. Such a node
- * still admits requests up to this total estimated memory cost: the share `margins` of the gauge's safety margin
- * ({@link MARGIN}), but at least `bytesMin`. That must cover one patch of the largest document, which asks for
- * admission at each of its steps, or that patch would be refused forever.
+ * Freed memory that the allocator has kept can make a node seem too full for large requests. Such a node still admits a
+ * few, up to this total of their estimated memory: `margins` times the gauge's safety margin ({@link MARGIN}), but at
+ * least `bytesMin`. One patch of the largest document asks for admission at each of its steps, and their sum must fit,
+ * or that patch would be refused forever.
  */
 const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
 /**
- * Near the memory limit, the estimated memory of admitted large requests is added to the measured use, which does not
- * show it yet. That sum is reset at this interval, by when the measurements are taken to include it.
+ * Near the memory limit, the gauge adds up the estimated memory of the large requests that it admits, and counts it as
+ * in use, because its measurements do not show it yet. It resets that sum at this interval, by when they are assumed to
+ * show it.
  */
 const RESERVED_MS = 250;
 /**
- * The time between two periodic measurements of the memory. It is the short `busy` if memory could run out within
- * the longer interval: when the free memory is below `LEFT.free`, or below `LEFT.collect` while a large request has
- * arrived in the last `BUSY_MS`. Otherwise it is `calm`.
+ * The milliseconds between two periodic measurements of the memory. Normally that is `calm`. It is the shorter `busy`
+ * if memory could run out before then: when little is free (`LEFT.free`), or when somewhat more is free
+ * (`LEFT.collect`) but a large request has arrived in the last `BUSY_MS`.
  */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
 /**
- * How much the memory must have grown, from its lowest point since the last garbage collection, to cause the next one.
- * The unit is the gauge's safety margin below the memory limit ({@link MARGIN}). `near` applies with less than one
- * margin free, and `before` a little earlier, while large requests arrive.
+ * How much the memory must have grown, from its lowest point since the gauge last collected garbage, before it collects
+ * again. The unit is the gauge's safety margin, a fraction of the memory limit ({@link MARGIN}). `near` applies when
+ * less than one margin is free. `before` applies when a little more is free (`LEFT.collect`), and only while large
+ * requests arrive.
  */
 const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
 /**
@@ -92,8 +94,8 @@ const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
 const FREE_AGAIN_MS = 1_000;
 /**
  * After a request was refused for lack of memory, the node's reports show a shortage for this long, because the memory
- * in use rises and falls within a second. It is also the quiet time before another refusal is logged, and the interval
- * of garbage collections on an idle node near its limit.
+ * in use can rise and fall within a second. A refusal is logged only if there was none for this long. A node near its
+ * limit also collects garbage at this interval, even if it is idle.
  */
 const SHOWN_MS = 60_000;
 
@@ -139,8 +141,8 @@ export class Gauge implements MemoryGauge {
   #judged = { atMs: -Infinity, tookMs: 0, liveBytes: 0 };
   #admittedAtMs = -Infinity;
   /**
-   * The lowest memory use since the last garbage collection, in total and in buffers. When memory is short, growth
-   * above either by the amount in {@link GROWTH} causes the next collection.
+   * The lowest memory use since the gauge last collected garbage, in total and in buffers. When memory is short and
+   * either figure has grown far enough above this ({@link GROWTH}), the gauge collects garbage again.
    */
   #lowest = { totalBytes: 0, bufferBytes: 0 };
   /**
@@ -193,10 +195,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether there is memory for new keys, by the last measurement. New keys are refused before large requests are, so
-   * that a full node can still read and overwrite large values. But while large requests run, much of the memory is
-   * theirs and will soon be free again. So in that case, a node that still accepts new keys begins to refuse them only
-   * at the threshold for large requests.
+   * Whether there is memory for new keys, by the last measurement. As memory runs short, new keys are refused earlier
+   * than large requests, so that a full node still has room to read and overwrite large values. The exception is a node
+   * that still accepts new keys and has just admitted a large request. Much of its memory will soon be free again, so
+   * it counts as full only at the later threshold, that for large requests (`LEFT.refuse`).
    */
   get #fullness(): Fullness {
     const { reusableBytes, atMs } = this.#now;
@@ -210,8 +212,8 @@ export class Gauge implements MemoryGauge {
 
   /**
    * Whether the node is near its memory limit, or has refused a request for lack of memory in the last `BUSY_MS`.
-   * Background work then slows down. Freed memory that the allocator has kept does not count, or a node would seem
-   * short forever after one flood of large requests.
+   * Background work then slows down. Freed memory that the allocator has kept is not counted as in use here, or the
+   * node would seem near its limit forever after one flood of large requests.
    */
   get isNear(): boolean {
     const { atMs, reusableBytes } = this.#now;
@@ -250,9 +252,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Called when no client request is running. Forgets the estimated memory of the large requests that were admitted, or
-   * a client that sends such requests one after the other would be refused because of its earlier ones. The next large
-   * request then causes a new measurement, which shows what they have left behind.
+   * Called when no client request is running. Drops the memory estimates of the large requests that were admitted,
+   * since those have ended. Otherwise a client that sends such requests one after the other could be refused because of
+   * its earlier ones. The next large request then causes a new measurement, which shows what memory they have left in
+   * use.
    */
   releaseReserved(): void {
     if (this.#reservedBytes === 0) return;
@@ -266,10 +269,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether there is room for large requests that together are estimated to need `costBytes` of memory. The allocator
-   * never returns the freed memory that it has kept, so after a flood that memory alone can hold a node beyond the
-   * threshold for refusals. Such a node still admits a few requests at a time, up to the last threshold, at which it
-   * would end its worker processes.
+   * Whether there is room for large requests that together are estimated to need `costBytes` of memory. After a flood
+   * of requests, the freed memory that the allocator has kept can alone make a node seem too full for them,
+   * permanently. So a node that is not near its limit without that memory still admits a few at a time
+   * (`FEW_REQUESTS`), unless they would leave so little free that it must end its worker processes.
    */
   #fits(costBytes: number): boolean {
     const { reusableBytes } = this.#now;
@@ -318,9 +321,9 @@ export class Gauge implements MemoryGauge {
 
   /**
    * Measures the memory, and reacts: it collects garbage if that is due, updates whether new keys are refused, and ends
-   * the worker processes as a last resort. Growth of the buffers can cause a collection even while the resident memory
-   * stays the same, because new buffers first fill the freed memory that the allocator has kept. If the gauge waited
-   * until that was used up, the process would take a little more from the system before every collection.
+   * the worker processes as a last resort. The growth of buffers is watched besides that of the resident memory,
+   * because new buffers first reuse freed memory that the allocator has kept. The resident memory grows only once that
+   * is used up, so collecting only then would let the process grow a little before every collection.
    */
   #measure(): void {
     const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
@@ -345,9 +348,10 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether to run a garbage collection now, to find out whether the memory is really too full for new keys. That is
-   * due if the last measurement looks worse than the state in force (`keys.fullness`), and from time to time while the
-   * memory is full, because what deletes have freed is garbage at first. Such collections are rate-limited.
+   * Whether to run a garbage collection now, to find out whether the memory is really too full for new keys. One is due
+   * if the last measurement shows less room than the node currently assumes (`keys.fullness`). It is also due from time
+   * to time while the memory stays full, because what deletes have freed shows only after a collection. Both cases are
+   * rate-limited.
    */
   get #isJudgementDue(): boolean {
     const { keys } = this.#options;
@@ -391,9 +395,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether less than `margins` times the gauge's safety margin (a share of the memory limit) would be free, if
-   * `moreBytes` were in use in addition to the last measurement. The worker processes count with at least
-   * `workerBytes`.
+   * Whether the free memory would fall below a threshold, if `moreBytes` were in use in addition to the last
+   * measurement. The threshold is `margins` times the gauge's safety margin, which is a fraction of the memory limit.
+   * The worker processes are assumed to use at least `workerBytes`.
    */
   #isBeyond(margins: number, moreBytes = 0, workerBytes = this.#workerBytes): boolean {
     const { totalBytes, residentBytes } = this.#now;
