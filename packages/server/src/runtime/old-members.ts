@@ -1,7 +1,7 @@
 /**
- * Refuses to start a node while members of an incompatible old release are running (I931). The check only reads the
- * data directory, so the old release can be started on it again. A member that does not respond counts as stopped: if
- * it returns, its greeting is refused.
+ * Refuses to start a node while members of an incompatible old release are running (I931). The check comes before any
+ * data is changed, so the old release can be started on the data directory again. A member that does not respond counts
+ * as stopped: if it returns, the running nodes refuse its handshake.
  */
 import type { SecureContext } from "node:tls";
 import { dial } from "@kvorum/client/internal";
@@ -36,8 +36,8 @@ export async function refuseOldSeeds(probing: Probing): Promise<void> {
 /**
  * Before a node starts on a data directory that was used before, probes the members that its cluster metadata, `meta`,
  * lists with a release that is too old to work with this one. Rejects with a {@link ConfigError} if one of them still
- * runs such a release. Once this release has started in the cluster, nothing is probed: the old members are then the
- * ones that are refused.
+ * runs such a release. If `meta` shows that a node of this release has started in the cluster before, nothing is
+ * probed: from then on, it is the old members that are refused.
  */
 export async function refuseOldMembers(
   probing: Probing,
@@ -65,9 +65,9 @@ async function refuseRunning(
 }
 
 /**
- * Whether the node at `address` runs a release that is too old to work with this one. That shows in its protocol
- * version, or in its refusing a greeting (the handshake) because of ours. False if it does not respond, or belongs to
- * another cluster than `cluster`.
+ * Whether the node at `address` runs a release that is too old to work with this one. That shows in the protocol
+ * version of its response, or in its refusing a greeting (the handshake) because our version is too new for it. False
+ * if it does not respond, or belongs to another cluster than `cluster`.
  */
 async function runsOldRelease(probing: Probing, address: string, cluster: string | undefined): Promise<boolean> {
   const target = parseAddress(address);
@@ -85,7 +85,8 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
     // or stops.
     if (answer.kind !== HELLO) return false;
     // Greet again in this release's protocol version. If an older node refuses because of that version, it sends its
-    // refusal in our version, so that we can read it. Any other refusal has its own version in the header.
+    // refusal in our version, so that we can read it. A refusal for any other reason has that node's version in its
+    // header.
     const second = await greet(probing, target, context, PROTOCOL_VERSION);
     return typeof second === "object" && second.kind !== HELLO && second.protocol === PROTOCOL_VERSION;
   }

@@ -14,11 +14,12 @@ import type { OpenOptions, openNode } from "./open-node.js";
 const NODE_MODULE = "./open-node.js";
 
 /**
- * Opens a data directory, runs a node on it in this process, and returns the same buckets as `connect`.
+ * Opens a data directory, runs a node on it in this process, and returns a client for that node, whose buckets have the
+ * same API as those of `connect`.
  *
  * Calls that are in progress keep the process alive. So do the node's listening ports, if it has any, until `close`. An
- * idle node without ports lets the process exit, even if it has links to other sites. That is safe, because everything
- * that it has acknowledged is on disk.
+ * idle node without ports lets the process exit, even if it has links to other sites. That loses no data, because
+ * everything that it has acknowledged is on disk.
  * @throws ConfigError, DataFolderError or StorageError for problems that an operator can solve, with a message that
  * says how
  */

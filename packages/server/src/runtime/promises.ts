@@ -1,4 +1,6 @@
-/** Promises for the callbacks of the core and its ports. */
+/**
+ * Promise helpers for the start and stop of a node: the core and its ports take callbacks, and the server awaits them.
+ */
 
 export function called(run: (done: () => void) => void): Promise<void> {
   return new Promise((resolve) => run(resolve));

@@ -44,20 +44,21 @@ export interface RunningNode {
    */
   readonly built: Promise<void>;
   /**
-   * Stops the node. If `drainMs` is set, it first reports that it is not ready, so that clients can go to other nodes.
-   * Then it refuses new requests, gives running ones a limited time to finish, and closes everything.
+   * Stops the node. If its configuration has a `drainMs`, it first reports that it is not ready, and waits for clients
+   * to go to other nodes. Then it refuses new requests, gives running ones a limited time to finish, and closes
+   * everything.
    */
   stop(): Promise<void>;
   /** Resolves with the reason if the node cannot continue. */
   readonly failed: Promise<Error>;
   /**
-   * Resolves when the node has left its cluster, as an operator asked, and has given its data to the others. The caller
-   * then stops it.
+   * Resolves when the node has left its cluster, as an operator asked, and has given its data to the others. It does
+   * not stop by itself: its owner must call `stop`.
    */
   readonly departed: Promise<"departed">;
 }
 
-/** A node for the program that it runs in, which calls it through `api`. */
+/** A running node as `runNode` returns it. A program that embeds the node calls it through `api`, without a network. */
 export interface NodeInProcess extends RunningNode, Pick<NodeApi, "links" | "linkAdmin" | "shares"> {
   readonly api: EmbeddedApi;
   readonly names: NodeApi["names"];

@@ -10,8 +10,8 @@ import { runInNewContext } from "node:vm";
  * so they take effect although they are set after its start.
  */
 const FLAGS = [
-  // A request passes through many small functions. V8 inlines those up to this size without counting them against its
-  // inlining budget.
+  // A request passes through many small functions, so inline more of them. V8 inlines functions of up to this many
+  // bytes of bytecode without counting them against its inlining budget.
   "--max-inlined-bytecode-size-small=90",
   // Collect the young generation on one thread. Few of its objects survive a collection, and on a busy machine, waiting
   // for helper threads takes longer than copying those.
@@ -30,8 +30,8 @@ const FLAGS = [
  */
 const ROOMY_FROM_BYTES = 256 * 1024 * 1024;
 const ROOMY = [
-  // Let the heap grow more between full collections. It is small and most memory is in buffers, which would otherwise
-  // start a full collection after every few megabytes.
+  // Let the heap grow more between full collections. V8 starts one after an amount of new memory that depends on the
+  // heap's size. A node's heap is small and it allocates many buffers, so that would happen after every few megabytes.
   "--heap-growing-percent=200",
   // Grow the young generation quickly. A small one fills up before the requests in flight end, and their objects are
   // then promoted to the old generation.
@@ -40,7 +40,8 @@ const ROOMY = [
 const TIGHT = ["--optimize-for-size"];
 
 /**
- * Sets the flags that suit the node's memory budget. Flags that the operator has given to Node.js keep their values.
+ * Sets the V8 flags that suit the node's memory budget. Flags that the operator has given on the command line of
+ * Node.js keep their values.
  */
 export function tuneV8(budgetBytes: number): void {
   const given = process.execArgv.join(" ").replaceAll("_", "-");
@@ -59,8 +60,8 @@ type Collect = (options?: typeof RETURNING_PAGES) => void;
 let collect: Collect | undefined;
 
 /**
- * Runs a full collection. A thorough one takes longer, and also returns the heap's empty pages to the system. In an
- * embedded node it does nothing, unless the program was started with `--expose-gc`.
+ * Runs a full garbage collection. A thorough one takes longer, and also returns the heap's empty pages to the system.
+ * In an embedded node it does nothing, unless the program was started with `--expose-gc`.
  */
 export function collectGarbage(isThorough: boolean): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;
@@ -70,8 +71,9 @@ export function collectGarbage(isThorough: boolean): void {
 
 /**
  * Runs a full garbage collection that returns empty pages to the system, even in a node that is embedded in a program
- * without `--expose-gc`. Such a node must not refuse new keys because its program's garbage makes the memory seem full.
- * The flag is set only while `gc` is fetched, so the program's own V8 contexts do not get that function.
+ * without `--expose-gc`. It is called before the memory is declared full, so that the node does not refuse new keys
+ * merely because of garbage. The flag is set only while `gc` is fetched, so the program's own V8 contexts do not get
+ * that function.
  */
 export function forceCollection(): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;

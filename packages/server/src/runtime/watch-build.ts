@@ -1,14 +1,14 @@
 /**
- * Logs the progress of building the sorted index, and signals when a starting node need not wait for that any longer
- * (I574).
+ * Logs the progress of building the sorted index and secondary indexes, and signals when a starting node need not wait
+ * for the build any longer (I574).
  */
 import type { Clock, Log, Node } from "@kvorum/core";
 import { Signal } from "./promises.js";
 
 const LOOK_MS = { starting: 10, running: 1_000 };
 /**
- * While the node builds its sorted index, the progress is logged after `first` milliseconds, and then every `further`.
- * A build that ends sooner, like that for a new table, logs no progress.
+ * While the node builds its sorted index or a secondary index, the progress is logged after `first` milliseconds, and
+ * then every `further`. A build that ends sooner, like that for a new table, logs no progress.
  */
 const TELL_MS = { first: 500, further: 5_000 };
 const NO_ROOM =
@@ -41,8 +41,9 @@ export function watchBuild(
       }
       build.isOutOfRoom = progress.isOutOfRoom;
     }
-    // `open` waits for `built`, and so for the sorted index. It must not wait if the disk is too full for the build,
-    // because the program needs its node in order to delete keys and make room.
+    // An embedded node's `open` and the `ready` line of `kvorum start` wait for `built`, and so for the sorted index.
+    // They must not wait if the disk is too full for the build, because the node is needed to delete keys and make
+    // room.
     isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
     if (!isStarting) built.send();
     cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);

@@ -1,6 +1,6 @@
 /**
- * Distinguishes a commit that failed because the disk is full from one that failed for another reason. After the first
- * the node continues, after the second it ends.
+ * Distinguishes an LMDB commit that failed because the disk is full from one that failed for another reason. A node
+ * keeps running on a full disk, but ends after any other failure.
  */
 import { statfs } from "node:fs/promises";
 import { constants } from "node:os";
@@ -21,9 +21,9 @@ export async function causeOf(error: unknown): Promise<unknown> {
 }
 
 /**
- * Whether a commit failed because there was no space: on the disk, within a quota (EDQUOT) or within the process's
- * limit for file sizes (EFBIG). LMDB reports a partial write as EIO, like a broken disk. In that case the free space
- * decides: less than `neededBytes` means that the disk is full.
+ * Whether an LMDB commit failed because there was no space: on the disk, within a quota (EDQUOT), within the process's
+ * limit for file sizes (EFBIG) or within LMDB's own maximum size. LMDB reports a partial write as EIO, like a broken
+ * disk. In that case the free space decides: less than `neededBytes` means that the disk is full.
  */
 export async function lacksSpace(cause: unknown, path: string, neededBytes: number): Promise<boolean> {
   const { ENOSPC, EDQUOT, EFBIG, EIO } = constants.errno;

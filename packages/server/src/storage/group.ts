@@ -23,7 +23,8 @@ export class Group {
 
   /**
    * Estimates how much disk space LMDB needs to commit these writes: for each one its key and value, a leaf page, and
-   * one more page for the branches above it. After a failed commit, this tells whether the disk was full.
+   * one more page for the branches above it. If a commit fails with a general I/O error, and less than this is free,
+   * the disk is taken to be full.
    */
   get pageBytes(): number {
     let bytes = 0;
@@ -31,7 +32,6 @@ export class Group {
     return bytes;
   }
 
-  /** The writes in any order. */
   writes(): Iterable<KeyedWrite> {
     return this.#writes.values();
   }

@@ -1,6 +1,7 @@
 /**
- * The keys under which records and facts are stored in LMDB. Their byte order is the order that the storage port
- * promises. See design/formats/data-folder.md.
+ * Encodes records and facts (the node's metadata) as keys and values of LMDB. LMDB sorts keys by their bytes, which
+ * gives scans the order that they need: records by partition and hash, and facts by name. See
+ * design/formats/data-folder.md.
  */
 import { createHash } from "node:crypto";
 import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";

@@ -28,7 +28,7 @@ export function entryValue(entry: Uint8Array): Buffer {
 
 /**
  * The range of LMDB keys that contains all entries of the sorted index between `from` and `to`. It may contain others
- * too, because a long entry's key has only its start.
+ * too, because the key of a long entry has only the entry's first `HEAD_BYTES` bytes, followed by a hash.
  */
 export function keysOf({ from, to }: Span): [from: Buffer, end: Buffer] {
   return [headOf(from), to.length > HEAD_BYTES ? after(headOf(to)) : headOf(to)];

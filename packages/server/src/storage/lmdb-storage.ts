@@ -267,8 +267,8 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * The keys and values that LMDB has in a range. If a page cannot be read, the last item is "unreadable". Errors of
-   * the consumer are not caught.
+   * The keys and values that LMDB has in a range. If a page cannot be read, the last item is "unreadable". An exception
+   * in the caller's loop over these items is not caught here, so it is not mistaken for damage.
    */
   *#stored(range: RangeOptions): Generator<{ key: Buffer; value: Uint8Array } | "unreadable"> {
     try {
@@ -332,10 +332,10 @@ class LmdbStorage implements Storage {
   }
 
   /**
-   * Whether the failed commit has certainly left the stored data as it was, without which the store cannot continue
-   * after a full disk. LMDB writes and flushes new pages first, and then the root that refers to them. If it failed at
-   * the root, it is unknown which root is on disk, and LMDB refuses all further transactions. So this tries an empty
-   * one.
+   * Whether the last commit, which has failed, has certainly left the stored data as it was. Only then can the store
+   * continue after a full disk. LMDB writes and flushes new pages first, and then the root that refers to them. If it
+   * failed at the root, it is unknown which root is on disk, and LMDB refuses all further transactions. So this tries
+   * an empty transaction.
    */
   #rootUnchanged(): boolean {
     try {

@@ -13,8 +13,8 @@ const orderLosses = {
 } as const;
 
 /**
- * Logs a warning for each kind of damage. An incomplete write at the end of the log is not reported: any crash may
- * leave one, and it was never acknowledged.
+ * Logs a warning for each kind of damage that the log engine found while it opened. An incomplete write at the end of
+ * its files is not reported: any crash may leave one, and it was never acknowledged.
  */
 export function logStartDamage({ report, orderLossAtStart }: LogStorage, log: Log): void {
   const warn = (event: string, about = {}): void => log("warn", `${event}; ${ADVICE}`, about);

@@ -12,7 +12,7 @@ import { PRIVATE_FILE } from "./data-folder/private.js";
 import { CommitThread } from "./commit-thread.js";
 import { ReadQueue } from "./read-queue.js";
 
-/** Without an error, Node.js passes null to the callback, and Deno undefined. */
+/** The error that a callback of `node:fs` receives. If there is none, Node.js passes null, and Deno undefined. */
 type Failure = { readonly code?: string | undefined } | null | undefined;
 
 /**
@@ -37,8 +37,8 @@ export class NodeDisk implements Disk {
 
   /**
    * `onTruncated` is called when a file was truncated, before anything is appended to it again, so that backups learn
-   * that bytes which they have read may change. With the flags `r`, files can only be read, which also works in a
-   * read-only backup.
+   * that bytes which they have read may change. With the flags `r`, existing files are opened only for reading, which
+   * also works in a read-only backup.
    */
   constructor(
     readonly folder: string,
@@ -228,8 +228,8 @@ class NodeFile implements DiskFile {
   #flushData(done: Done): void {
     let isFailed = false;
     let running = 2;
-    // A failed fsync is never reported as `full`, from which the store could recover: it is unknown which earlier
-    // writes are on disk.
+    // A failed fsync is always reported as `failed`, and never as a full disk, after which the store would go on
+    // writing. It is unknown which earlier writes are on disk.
     const ended = (hasFailed: boolean): void => {
       isFailed ||= hasFailed;
       if (--running === 0) done(isFailed ? "failed" : undefined);

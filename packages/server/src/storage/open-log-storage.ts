@@ -27,17 +27,17 @@ export interface LogStorageOptions {
   readonly path: string;
   readonly primitives: Primitives;
   /**
-   * Whether the log opens even if the disk has no space for the writes of its recovery. It then serves reads, and
-   * accepts writes as soon as there is space.
+   * Whether an existing log opens even if the disk has no space for the writes of its recovery. It then serves reads,
+   * and accepts writes as soon as there is space.
    */
   readonly opensWhenFull?: boolean;
-  /** Sizes that replace the defaults: those that follow from the node's memory budget, and smaller ones in tests. */
+  /** Sizes that replace the defaults. A node passes the sizes from its memory budget, and tests pass small ones. */
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
   >;
   /**
-   * Called when the log has truncated one of its files, before it appends to it again. Backups need to know, because
-   * bytes that they have compared may then change.
+   * Called when the log has truncated one of its files, before it appends to it again. An incremental backup needs to
+   * know, because bytes that it has found equal to those of an earlier backup may then change.
    */
   readonly onTruncated?: () => void;
 }
@@ -75,9 +75,9 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
 }
 
 /**
- * Limits how fast compaction uses the disk, by a pause after each step of `bytes`. `haste` rises from 0 to 1 as the
- * log's space gets short, and shortens the pauses in proportion. Even without a pause, the event loop runs other work
- * in between.
+ * Limits how fast compaction uses the disk: for each step that copies `bytes`, it pauses before it calls `go`. `haste`
+ * rises from 0 to 1 as the log's space gets short, and shortens the pauses in proportion. Even without a pause, the
+ * event loop runs other work in between.
  */
 const pace: Pace = (bytes, haste, go) => {
   const restMs = (bytes / limits.mergeBytesPerSecond) * 1_000 * (1 - haste);

@@ -15,8 +15,9 @@ export interface OpenedStorage {
   readonly snapshot?: (() => LogSnapshot) | undefined;
   readonly releaseCache?: (() => void) | undefined;
   /**
-   * How many times the log has truncated one of its files. A backup checks it, because bytes that were written to a
-   * segment can change only after a truncation.
+   * How many times the log has truncated one of its files. An incremental backup leaves out bytes that its destination
+   * has already, and stops trusting that comparison when this number changes: only a truncation lets written bytes
+   * change.
    */
   readonly truncations?: (() => number) | undefined;
 }

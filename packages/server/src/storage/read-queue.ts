@@ -4,8 +4,9 @@
  */
 
 /**
- * The most bytes that the disk reads which were handed to Node's thread pool may request together. Further reads wait,
- * without a buffer. It is far more than the pool's few threads work on at a time, so they are not left idle.
+ * The most bytes that may be allocated together for the buffers of running disk reads. Further reads wait, without a
+ * buffer, and a single larger read runs alone. It is far more than the few threads of Node's pool work on at a time, so
+ * they are not left idle.
  */
 export const READING_BYTES_MAX = 16 * 1024 * 1024;
 

@@ -9,7 +9,10 @@ export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
 
 /** A problem document as the HTTP API returns it. Most problems that the command line finds itself have no `status`. */
 export interface Problem {
-  /** `urn:kvorum:<name>`. Scripts can rely on it: it never changes. */
+  /**
+   * The kind of problem, as `urn:kvorum:<name>`. Scripts can rely on it, because these names stay the same in later
+   * releases.
+   */
   readonly type: string;
   readonly title: string;
   readonly status?: number;

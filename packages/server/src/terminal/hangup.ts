@@ -13,8 +13,8 @@ const DESCRIPTORS = process.platform === "darwin" ? [1, 2] : [0, 1, 2];
 
 /**
  * Returns whether SIGHUP should stop this process, which is so if it has a terminal. Otherwise it makes the process
- * ignore the signal. Node.js resets the signal's disposition that `nohup` has set, so only the redirected streams show
- * that `nohup` was used. Call this at the start, because a closed terminal is no longer recognized as one.
+ * ignore the signal, so that `nohup` works: `nohup` tells a process to ignore SIGHUP, but Node.js undoes that at its
+ * start. Call this early, because a closed terminal is no longer recognized as one.
  */
 export function prepareForHangup(): boolean {
   const terminals = DESCRIPTORS.filter((descriptor) => isatty(descriptor));

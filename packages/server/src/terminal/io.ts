@@ -76,8 +76,8 @@ export function processIo(): Io {
 }
 
 /**
- * A stream for stdout when that is a file. If a full disk takes only a part of a write, `process.stdout` drops the rest
- * silently, and a truncated export would seem to have succeeded.
+ * A stream for stdout when that is a file, which reports a full disk as an error. If the disk takes only a part of a
+ * write, `process.stdout` drops the rest silently, and a truncated export would seem to have succeeded.
  */
 function fileOutput(): Writable {
   return new Writable({

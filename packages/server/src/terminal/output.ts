@@ -13,8 +13,8 @@ export function coloursFor(stream: OutputStream, env: Io["env"]): Colours {
 }
 
 /**
- * The text with control characters written out, such as `\u001b` for ESC and `\n` for a line feed, so that printing it
- * cannot manipulate the user's terminal.
+ * The text with its control characters replaced by escapes, such as `\u001b` for ESC and `\n` for a line feed, so that
+ * printing it cannot manipulate the user's terminal.
  */
 export function printable(text: string): string {
   return text.replace(UNPRINTABLE, (character) => {
@@ -25,8 +25,8 @@ export function printable(text: string): string {
 }
 
 /**
- * Like {@link printable}, this writes out the control characters that could manipulate a terminal. It is for a text of
- * several lines, whose line breaks and tabs stay.
+ * Like {@link printable}, this replaces control characters, which could manipulate a terminal, by escapes such as
+ * `\u001b`. It is for a text of several lines, whose line breaks and tabs stay.
  */
 export function printableLines(text: string): string {
   return text.replace(/[^\r\n\t]+|\r(?!\n)/g, printable);

@@ -10,7 +10,7 @@ export interface ProgressBar {
    * the bar is redrawn, which most calls skip.
    */
   advance(by: number, message: () => string): void;
-  /** Removes the bar, before other lines are printed. */
+  /** Erases the bar from the terminal. Call it before printing other lines. */
   clear(): void;
 }
 
@@ -21,7 +21,8 @@ const ERASE_LINE = "\r\u001b[K";
 const silent: ProgressBar = { advance: () => undefined, clear: () => undefined };
 
 /**
- * Creates a bar that is drawn only at a terminal. With a `total` of 0, which means unknown, only the message is shown.
+ * Creates a progress bar, which is drawn only if it is `wanted` and `stream` is a terminal. With a `total` of 0, which
+ * means unknown, only the message is shown.
  */
 export function progressBar(stream: OutputStream, total: number, wanted = true): ProgressBar {
   if (!wanted || stream.isTTY !== true) return silent;

@@ -37,8 +37,8 @@ export class StopRequest {
   }
 
   /**
-   * Also requests a stop when stdin ends. The parent process holds the other end of that pipe, and the system closes it
-   * even if the parent is killed.
+   * Also requests a stop when stdin ends, so that the command ends with its parent process. The parent must hold the
+   * other end of that pipe, which the system closes even if the parent is killed.
    */
   whenStdinEnds(): void {
     this.#io.stdin.on("close", this.#request).on("end", this.#request).on("error", this.#request).resume();

@@ -49,7 +49,7 @@ export class ClusterNode {
     return this.#child?.pid;
   }
 
-  /** Starts the node with its existing data. Resolves when it accepts requests. */
+  /** Starts the node, with the data of its earlier runs if there were any. Resolves when it accepts requests. */
   async start(): Promise<void> {
     if (this.#child !== undefined) throw new Error(`${this.name} is running already`);
     // With `--exit-with-parent` the node ends when its stdin closes. So it ends with the test's process, even if that
@@ -105,8 +105,8 @@ export class ClusterNode {
 }
 
 /**
- * This process's environment without its `KVORUM_` variables, which would give all nodes the same name, data directory
- * or address.
+ * This process's environment without its `KVORUM_` variables. A test's nodes would take those as their settings, and
+ * with `KVORUM_SEEDS`, for example, could join a real cluster.
  */
 function environment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("KVORUM_")));

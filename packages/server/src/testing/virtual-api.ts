@@ -8,8 +8,8 @@ import { RequestReads, type ReadRoom } from "../network/http/reading.js";
 import { NodeFailure } from "../base/node-failure.js";
 
 /**
- * The parts of a simulated node that DynamoDB's operations use. Only the operations that manage tables need `registry`
- * and `sizes`.
+ * The parts of a simulated node that DynamoDB's operations use. `registry` and `sizes` can be left out, unless an
+ * operation describes, tags or changes a table itself, rather than its items.
  */
 export interface VirtualApi
   extends Pick<Context, "node" | "primitives" | "clock" | "catalog">, Partial<Pick<Context, "registry" | "sizes">> {
@@ -17,8 +17,9 @@ export interface VirtualApi
 }
 
 /**
- * What an AWS SDK sends in its headers to identify a retry: the invocation's id, and the number of the attempt.
- * `hasFixedId` says that the sender uses the same id for all its calls.
+ * What an AWS SDK sends in its headers to identify a retry: the call's id, and the number of the attempt, from 1.
+ * `hasFixedId` says that the sender uses the same id for all its calls, so that each first attempt must count as a new
+ * call.
  */
 export interface Attempt {
   readonly id?: string;
@@ -26,7 +27,10 @@ export interface Attempt {
   readonly hasFixedId?: boolean;
 }
 
-/** An operation's response. For a failure, it has the error's fields, with the error's type as `error`. */
+/**
+ * An operation's JSON response. For a failure, `error` is DynamoDB's error type or the node's failure code, and the
+ * other fields give details.
+ */
 export type Answer = Record<string, unknown>;
 
 export const HELD_MS = 20_000;

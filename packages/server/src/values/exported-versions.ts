@@ -13,10 +13,10 @@ export interface ExportedVersion extends ValueDocument {
 }
 
 /**
- * Converts a key's versions for an export. `histories` has each version's merge metadata, in the same order. Concurrent
- * edits of a JSON value get the latest of their expiry times, as they do in a read. Exempt are edits that had expired
- * before the value was created anew, or before the cluster began to follow this rule. That time is `sharedFromMs` in
- * `merging`, the merge settings that were read with the versions.
+ * Converts a key's versions for an export. `histories` has each version's merge metadata, in the same order, or is
+ * empty. As in a read, concurrent edits of a JSON value all get the latest of their expiry times. `merging` has the
+ * merge settings that came with the read. Its `sharedFromMs`, if any, is when the cluster adopted that rule: edits that
+ * had expired by then keep their own expiry time.
  */
 export function exportedVersions(
   versions: readonly Sibling[],

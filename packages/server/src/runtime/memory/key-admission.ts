@@ -1,6 +1,6 @@
 /**
- * Refuses new keys while the gauge finds the memory full, and reports that as a fault, like a full disk (decision 116,
- * I2520 to I2523).
+ * Refuses new keys while the node's memory is full, as measured by gauge.ts, and reports that to the operator as a
+ * fault, like a full disk (decision 116, I2520 to I2523).
  */
 import { WAYS_TO_MEMORY, type Faults, type KeyRoom, type Log } from "@kvorum/core";
 
@@ -16,8 +16,8 @@ export class KeyAdmission implements KeyRoom {
   #fullness: Fullness = Fullness.room;
   /**
    * How many more records were removed than added since the memory became full. A hash table of the store's key index
-   * shrinks only when it is half empty, so a few deletes free no measurable memory. But each leaves a free slot in the
-   * table, so one new key is accepted for each, unless the memory is `exhausted`.
+   * shrinks only after many of its entries are gone, so a few deletes free no measurable memory. But each leaves a free
+   * slot in the table, so one new key is accepted for each, unless the memory is `exhausted`.
    */
   #freeSlots = 0;
 
@@ -49,8 +49,8 @@ export class KeyAdmission implements KeyRoom {
   }
 
   /**
-   * Sets how full the gauge has found the memory. Reports a fault when the memory becomes full, and logs when it has
-   * room again.
+   * Sets how full the memory is, by the latest measurement. Reports a fault when the memory becomes full, and logs when
+   * it has room again.
    */
   update(fullness: Fullness): void {
     const hadRoom = this.#fullness === Fullness.room;

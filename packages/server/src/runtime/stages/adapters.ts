@@ -1,4 +1,7 @@
-/** The first half of a start: opens everything that the core needs, before any port is bound. */
+/**
+ * The startup stages that open what the core needs, such as the store and the network, before the node listens on any
+ * address.
+ */
 import type { LinkTransport } from "../../network/links/transport.js";
 import { startComputing, type Computing } from "./computing.js";
 import { openData, watchData, type Data, type DataWatch } from "./data.js";
@@ -11,8 +14,8 @@ export interface Adapters extends Data, DataWatch, Meters, Peers, Computing, Htt
 }
 
 /**
- * Opens what the core needs, such as the store and the network, without binding a port. The order of these stages is
- * the reverse of the order of shutdown: the HTTP server closes first, and the store last.
+ * Opens what the core needs, such as the store and the network, without binding a port. They are closed in the reverse
+ * order: the HTTP server first, and the store and its data directory last.
  */
 export async function openAdapters(startup: Startup): Promise<Adapters> {
   const data = await openData(startup);

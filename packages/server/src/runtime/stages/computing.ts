@@ -1,6 +1,6 @@
 /**
- * The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory
- * with the node's.
+ * The startup stage that creates the pool of worker processes for large merges and patches. It also creates the
+ * *gauge*, which measures the memory of the node and those processes against the limit of the container or machine.
  */
 import { systemClock } from "@kvorum/client/internal";
 import { KeptMerges, type Primitives } from "@kvorum/core";
@@ -21,13 +21,13 @@ export interface Computing {
   readonly keptMerges: KeptMerges;
   readonly gauge: Gauge;
   /**
-   * Makes the node refuse new keys while its memory is full, with the exceptions that key-admission.ts lists. Undefined
-   * with LMDB, which keeps no index of the keys in memory.
+   * Makes the node refuse new keys while its memory is full, except, for a while, tombstones and other records that
+   * deletes need. Undefined with LMDB, which keeps no index of the keys in memory.
    */
   readonly keyRoom: KeyAdmission | undefined;
   /**
-   * The functions that the core and the APIs get from their host, such as hashes and text codecs. These also pass large
-   * merges and patches to the worker processes.
+   * The functions that the core and the APIs get from their host, such as hashes and text codecs. Unlike
+   * `Startup.primitives`, they include `offload`, which runs large merges and patches in the worker processes.
    */
   readonly primitives: Primitives;
 }

@@ -70,8 +70,8 @@ export interface DataWatch {
   readonly diskBytes: number | undefined;
   readonly usage: ReturnType<typeof watchUsage>["now"];
   /**
-   * Reports through `Startup.fatal` that the core cannot continue. If the data directory is gone or a permission is
-   * missing, the error names that as the cause, so that the operator can fix it.
+   * Reports through `Startup.fatal` that the core cannot continue. If the data directory is gone, or the storage has
+   * failed for lack of a permission, the error names that as the cause, so that the operator can fix it.
    */
   readonly onFatal: StartOptions["onFatal"];
 }

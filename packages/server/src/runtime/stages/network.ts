@@ -1,5 +1,6 @@
 /**
- * The stages that create the node's network: TCP for members and clients, the transport of links, and the HTTP server.
+ * The startup stages that create the node's network: TCP for members and clients, the connections to other clusters
+ * (links), and the HTTP server.
  */
 import { systemClock } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core";
@@ -22,7 +23,7 @@ import type { Startup } from "./prepare.js";
 
 export interface Peers {
   readonly tcp: TcpNetwork;
-  /** Clients that connect by WebSocket send the same frames as over TCP, and so get the same options. */
+  /** The options of `tcp`. They are also used for clients that connect by WebSocket, which send the same frames. */
   readonly tcpOptions: TcpNetworkOptions;
 }
 
@@ -41,7 +42,8 @@ export function createPeers(startup: Startup, { metrics, meter }: Meters): Peers
     mayDial: scratch && ((address) => scratch.peers.has(address)),
     limits: {
       ...transportMemory(memory.limits),
-      // A frame must hold the largest value together with its change record, its key and its causal context.
+      // A frame must hold the largest value and its change record, which may exceed the value's size by
+      // `changesBytesBeyondValue`. The second `changesBytesBeyondValue` leaves room for the key and the causal context.
       clientFrameBytesMax: Math.max(
         limits.clientFrameBytesMax,
         2 * (config.valueBytesMax + limits.changesBytesBeyondValue),

@@ -1,4 +1,7 @@
-/** The first stage of a start: everything that needs neither the data directory nor a port. */
+/**
+ * The first stage of a node's start: it plans the memory, and loads the storage engine's code and the TLS certificates.
+ * It neither opens the data directory nor listens on the network.
+ */
 import { randomInt } from "node:crypto";
 import { createPrimitives, mergeText, schemaValidator, systemClock } from "@kvorum/client/internal";
 import { Faults, planMemory, type Log, type MemoryPlan, type Node, type Primitives, type Starter } from "@kvorum/core";
@@ -10,7 +13,7 @@ import { Signal } from "../promises.js";
 import type { RunConfig } from "../running-node.js";
 import type { Shutdown } from "./shutdown.js";
 
-/** What all later stages share. */
+/** What `prepare`, the first stage of a node's start, creates for all later stages. */
 export interface Startup {
   readonly config: RunConfig;
   readonly shutdown: Shutdown;
@@ -47,7 +50,10 @@ export class Late {
    * from the disk.
    */
   node: Node | undefined;
-  /** The HTTP address that the node advertises. It is empty until that port is bound. */
+  /**
+   * The HTTP address that the node advertises. It is empty until the last stage of the start, and stays empty if the
+   * node has none.
+   */
   httpAddress = "";
 }
 

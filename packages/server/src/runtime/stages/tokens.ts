@@ -7,8 +7,8 @@ import type { Startup } from "./prepare.js";
 
 /**
  * Revokes the tokens of a backup that was just restored. With `--auth`, it then turns access control on, and creates
- * the first tokens if they are missing. In a cluster that requires tokens already, it also creates them after a
- * restore, and with `--new-admin-token`.
+ * the first tokens if they are missing: an administrator's, and in a new cluster the configured join token. In a
+ * cluster that requires tokens already, it also creates them after a restore, and with `--new-admin-token`.
  */
 export async function setUpTokens(
   { config, log }: Startup,
@@ -26,7 +26,8 @@ export async function setUpTokens(
   } else if (config.newAdminToken) {
     log("warn", "--new-admin-token is ignored: this cluster does not require tokens; --auth turns them on");
   }
-  // The check of the settings has taken a join token as proof that the cluster requires tokens. But the node may have
-  // bootstrapped a cluster of its own, or have joined one that ignores the token.
+  // A node may listen on a public address only if it requires tokens, or with `--insecure`. The check of that before
+  // the start assumed that a node with a join token will require them. But it may have bootstrapped a cluster of its
+  // own, or joined one that ignores the token. So check again without that assumption.
   if (!access.isRequired) refuseExposure({ ...config, joinToken: undefined });
 }

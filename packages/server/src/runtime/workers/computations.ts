@@ -1,4 +1,7 @@
-/** Lists all computations that a worker process can run. */
+/**
+ * Lists the *computations* that a worker process can run: pure functions, such as a merge or a patch, which would block
+ * the node's event loop if their input is large.
+ */
 import {
   MERGED_VALUE,
   PARTIES,
@@ -15,8 +18,8 @@ import { inboxComputations, QUESTIONS, RACED_EDITS, READING, VIEW } from "../../
 import { rememberingRepeats } from "./repeats.js";
 
 /**
- * The computations that are part of a write. Other writes of the same key wait while one runs. So they get a worker
- * process of their own if there is memory for two, and do not queue behind other computations.
+ * The computations that are part of a write, such as a patch. Other writes of the same key usually wait while one runs.
+ * So they get a worker process of their own if there is memory for two, and then do not queue behind other work.
  */
 export const writeComputations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,

@@ -1,5 +1,5 @@
 /**
- * The file that a worker process runs. bundle.js puts a file of this name beside its chunks; in the single-file build,
- * it makes this the URL of that one file.
+ * The file that a worker process runs. In the npm package, the build script bundle.js puts a file of this name beside
+ * the bundled code. In the single-file build, it replaces this constant by the URL of that one file.
  */
 export const workerProgram = new URL("./worker-main.js", import.meta.url);

@@ -1,7 +1,7 @@
 /**
- * Caches a worker's results for writes of DynamoDB items, so that a retry need not compute them again. An attempt of a
- * transaction has five seconds, so one over many large items would otherwise restart its work again and again, and
- * never finish.
+ * Caches a worker's results for writes of DynamoDB items, so that a retry need not compute them again. Each attempt of
+ * a transaction has only a few seconds, so one over many large items would otherwise restart its work again and again,
+ * and never finish.
  */
 import { createHash, randomInt } from "node:crypto";
 import { getHeapStatistics } from "node:v8";
@@ -23,7 +23,8 @@ const KEPT_MAX = 256;
 export function rememberingRepeats(applying: Applying): Applying {
   const kept: { readonly digest: string; readonly bytes: number; readonly outcome: ReturnType<Applying["run"]> }[] = [];
   const run: Applying["run"] = (input, primitives) => {
-    // Each part is a JSON object, so the hash needs no separator between them.
+    // The cache's key is a hash of what the write does (`rules`), its item or key (`given`), and the stored item
+    // (`before`). The first two are complete JSON objects, whose ends are unambiguous, so no separators are needed.
     const digest = createHash("sha256")
       .update(input.rules)
       .update(input.given)
@@ -37,8 +38,8 @@ export function rememberingRepeats(applying: Applying): Applying {
       : 2 * outcome.failure.detail.length;
     kept.push({ digest, bytes, outcome });
     const bytesMax = getHeapStatistics().heap_size_limit * KEPT_SHARE;
-    // Evict at random. A retry asks for its items in the same order, so evicting the oldest would always drop the one
-    // that is needed next.
+    // Evict at random. A retried transaction asks for its items in the same order, so if they do not all fit, evicting
+    // the oldest would always drop the one that is needed next.
     while (kept.length > KEPT_MAX || kept.reduce((sum, each) => sum + each.bytes, 0) > bytesMax)
       kept.splice(randomInt(kept.length), 1);
     return outcome;

@@ -11,9 +11,9 @@ import type { Order, Report } from "./messages.js";
 const report = (message: Report): void => void process.send?.(message, () => {});
 
 /**
- * Restores the `VersionVector` instances in an input, because IPC keeps their fields but not their class. Recognizing
- * them by a field's name is safe, since clients' values are not passed as objects, and the field names that users
- * choose for merge rules are JSON Pointers.
+ * Restores the `VersionVector` instances in a computation's input, because IPC keeps their fields but not their class.
+ * They are recognized by their field `lifetimes`. A user's data cannot be mistaken for one: values are not passed as
+ * objects, and the field names that users choose for merge rules are JSON Pointers, which begin with a slash.
  */
 function revived(input: unknown): unknown {
   if (typeof input !== "object" || input === null || input instanceof Uint8Array) return input;

@@ -101,10 +101,10 @@ function kindOf(computation: Task["computation"]): "writes" | "others" {
 }
 
 /**
- * Whether this computation may be refused when the node is short of memory. That applies to those that compute a write,
- * such as a patch, because a small patch of a large document shows its cost only here. It does not apply to those of a
- * read, which was admitted already, nor to those that only describe a write, such as its change record: refusing one
- * would not stop the write.
+ * Whether this computation may be refused when the node is short of memory. Those that compute a write, such as a
+ * patch, may be: a small patch passes the memory check for requests, and only here does it show that its document is
+ * large. Those of a read are not refused, because the read was admitted already. Nor are those that only describe a
+ * write, such as by its change record: the write would go on, and be stored without that information.
  */
 function isRefusable(computation: Task["computation"]): boolean {
   return kindOf(computation) === "writes" && !recordComputations.includes(computation);
@@ -215,7 +215,8 @@ class Worker {
       child.on("message", (report: Report) => this.#child === child && this.#take(report));
       child.on("error", ({ message }) => this.#child === child && this.#lost(message));
       child.on("exit", (code, signal) => this.#child === child && this.#lost(signal ?? `exit code ${code}`));
-      // An idle worker must not keep the node's process alive. A request that waits for the worker does that by itself.
+      // An idle worker must not keep the node's process alive. While a request waits for the worker, that pending
+      // request keeps the process alive.
       child.unref();
       child.channel?.unref();
       this.#after(limits.workerTimeoutMs, () => this.#lost("it is not responding"));

@@ -16,7 +16,7 @@ export const FORMAT_FILE = "FORMAT";
 export const LMDB_DATA_FILE = "data.mdb";
 const TEMPORARY = `${FORMAT_FILE}.tmp`;
 
-/** Whether this is a temporary file of a process that was killed while it created FORMAT. */
+/** Whether this is a temporary file from the creation of FORMAT, which a process leaves behind if it is killed then. */
 export function isFormatLeftover(name: string): boolean {
   return name.startsWith(TEMPORARY);
 }

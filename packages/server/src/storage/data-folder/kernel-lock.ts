@@ -3,7 +3,7 @@
  * any reason, and also works between containers.
  *
  * On Linux, the program flock(1) locks a file that this process has opened and passes on. The lock belongs to the open
- * file, so it remains when flock has ended. On other systems, opening a file can lock it.
+ * file, so it remains when flock has ended. On macOS, the BSDs and Windows, a flag of `open` locks the file.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 /**
  * Marks the data folder of a member that has left its cluster at an operator's request. It has handed all its data to
- * the other members, so scripts may delete the folder. A new member needs an empty one.
+ * the other members, so scripts may delete the folder. To join again, a node must start on an empty folder.
  */
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";

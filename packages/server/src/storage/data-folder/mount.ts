@@ -26,8 +26,8 @@ const LOCAL_LOCKS: readonly { readonly type: RegExp; readonly options: readonly 
 ];
 
 /**
- * Refuses a data folder whose mount options make locks local to each machine, so that two machines could use it at the
- * same time. Returns a warning for a file system, such as FUSE, where that cannot be ruled out.
+ * Refuses a data folder whose mount options make locks local to each machine, because two machines could then use it at
+ * the same time. Returns a warning for a file system, such as FUSE, where that cannot be ruled out.
  * @throws DataFolderError
  */
 export async function judgeMount(folder: string): Promise<string | undefined> {

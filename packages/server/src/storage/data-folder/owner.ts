@@ -22,8 +22,8 @@ const STICKY = 0o1000;
  * folder such as /tmp.
  */
 export function ownerFor(folder: string): Owner | undefined {
-  // The owner of the file FORMAT is preferred to that of the folder. If the data folder is the top of a volume, it
-  // often belongs to root, while its files belong to the service's user.
+  // Look at the file FORMAT first. If the data folder is the top of a volume, it often belongs to root, and only its
+  // files show who the service's user is.
   return otherOwnerOf(join(folder, "FORMAT")) ?? otherOwnerOf(folder);
 }
 

@@ -39,8 +39,9 @@ export function unwritableTemporary(error: unknown): UnwritableError | undefined
 }
 
 /**
- * Whether `error`, or one of its causes, is a full disk. Work that also reads other directories checks this before it
- * blames the one that it writes to, since a missing permission could concern any of them.
+ * Whether `error`, or one of its causes, is a full disk. Commands that read one directory and write another, such as a
+ * restore, use it to name the one at fault: a full disk must be the destination's, whereas a missing permission could
+ * concern either.
  */
 export function isFull(error: unknown): boolean {
   return error instanceof Error && (((error as NodeJS.ErrnoException).code ?? "") in FULL || isFull(error.cause));

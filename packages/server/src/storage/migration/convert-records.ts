@@ -1,6 +1,7 @@
 /**
- * Replaces each record of format 2 by its converted form, through the storage port. The storage makes each batch
- * atomic, and a converted record is recognised, so a run may end at any point and the next one does the rest.
+ * Migrates a store of the first release (on-disk format 2), by rewriting each record in the current format. The storage
+ * makes each batch atomic, and a converted record is recognised, so a run may end at any point and the next one does
+ * the rest.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {

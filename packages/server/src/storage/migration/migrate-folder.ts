@@ -73,9 +73,10 @@ export async function migrateFolder(data: string, log: Log, engine: Engine = "lo
 }
 
 /**
- * Stores the time from which concurrent edits of a value expire together on this node, at the latest of their expiries,
- * and returns whether that succeeded. Up to release 0.3, each edit expired on its own, and those that had expired
- * before the upgrade must not come back (I1168). So the time is now for such a folder, and 0 for one of release 0.4.
+ * Stores the time from which concurrent edits of a value all last until the latest of their expiry times, and returns
+ * whether that succeeded. Up to release 0.3, each edit expired on its own, and those that had expired before the
+ * upgrade must not come back (I1168). So the time is now for a folder of such a release. It is 0 for one of release
+ * 0.4, which followed the rule already.
  */
 function noteUpgrade({ storage }: OpenedStorage, format: number, primitives: Primitives): Promise<boolean> {
   const meta = [sharedExpiryMeta(primitives, format <= FORMAT_OF_RELEASE_03 ? Date.now() : 0)];

@@ -1,4 +1,7 @@
-/** Finds the log's files in a data folder that is not in use, for the tools that read them. */
+/**
+ * Finds the log engine's files in a data folder, and reads its metadata without opening the store, for tools such as
+ * backup, restore and `kvorum check`.
+ */
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { createPrimitives } from "@kvorum/client/internal";
