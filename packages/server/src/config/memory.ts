@@ -15,7 +15,10 @@ const BESIDE_BYTES = 192 * MIB;
 
 export interface AvailableMemory {
   readonly bytes: number;
-  /** What sets the limit. Any cgroup counts as a container, also a systemd service with `MemoryMax`. */
+  /**
+   * Whether `bytes` is a cgroup's limit or the machine's memory. Every cgroup counts as a container here, even that of
+   * a systemd service with `MemoryMax`.
+   */
   readonly of: "container" | "machine";
 }
 
@@ -26,10 +29,11 @@ export function availableMemory(root = "/", machineBytes = totalmem()): Availabl
 }
 
 /**
- * The default `--memory` budget for caches and buffers, in bytes, for each of `nodes` that share the available memory.
- * It leaves at least half of a node's part for the index of keys and the operating system's page cache, and at least
- * `BESIDE_BYTES`, but it is never below `MEMORY_BYTES_MIN`. It is capped at `MEMORY_BYTES_AMPLE`, because other
- * programs on a machine need memory too. In a container, the cap is a quarter of the node's part if that is more.
+ * The default `--memory` budget for caches and buffers, in bytes, for each of `nodes` nodes that share the available
+ * memory equally. It is at most half of a node's share, and leaves `BESIDE_BYTES` of that share free, because Node.js,
+ * the index of keys and the page cache need memory too. For the sake of other programs, it is capped at
+ * `MEMORY_BYTES_AMPLE`, or in a container at a quarter of the share if that is more. Despite all this, it is never
+ * below `MEMORY_BYTES_MIN`.
  */
 export function defaultMemory({ bytes, of }: AvailableMemory, nodes = 1): number {
   const own = bytes / nodes;

@@ -1,6 +1,6 @@
 /**
- * The validated configuration of a node. This file imports only Kvorum's own types, because programs that use `open`
- * compile against it.
+ * The validated configuration of a node. This file must import no types of other libraries, such as zod, because the
+ * programs that embed a node with `open` compile against it, and would then need those types too.
  */
 import type { LogLevel } from "@kvorum/core";
 import type { Address } from "./address.js";
@@ -8,21 +8,19 @@ import type { Engine } from "./engine.js";
 
 export type LogFormat = "text" | "json";
 
-/** Everything that `runNode` needs to know. Times are in milliseconds. */
+/** The settings with which a node runs, whether from `kvorum start` or from `open`. Times are in milliseconds. */
 export interface NodeConfig {
   readonly name: string;
   readonly data: string;
   readonly zone: string;
-  /**
-   * Moves this member to `zone`, its failure domain, if it has joined its cluster in another zone (`--change-zone`).
-   */
+  /** Moves a member that has already joined its cluster to the failure domain `zone` (`--change-zone`). */
   readonly changesZone?: boolean;
   /**
-   * The member's share of the data, relative to the others. If it is not set, a new member gets the default, and an
-   * existing one keeps its weight.
+   * The member's share of the data, relative to the others. A new member gets the default if this is not set. An
+   * existing one keeps the weight that it has, unless `changesWeight` is set.
    */
   readonly weight?: number;
-  /** Changes this member's weight, its share of the data, to `weight` if it has joined its cluster with another one. */
+  /** Changes the weight of a member that has already joined its cluster to `weight` (`--change-weight`). */
   readonly changesWeight?: boolean;
   readonly http: Address;
   readonly listen: Address;
@@ -40,11 +38,12 @@ export interface NodeConfig {
   readonly httpAdvertise: Address | undefined;
   readonly seeds: readonly Address[];
   /**
-   * Host names by which HTTP clients may address this node besides its own, such as that of a load balancer. Requests
-   * for unknown public names are refused, as a protection against DNS rebinding.
+   * Host names by which HTTP clients may address this node besides its own, such as that of a load balancer. To prevent
+   * DNS rebinding, the node refuses a request whose `Host` is an unknown name that anyone could have registered in the
+   * DNS.
    */
   readonly httpHosts: readonly string[];
-  /** The origins of other sites' web pages that may send HTTP requests to this node (CORS). */
+  /** The origins, such as `https://app.example`, whose web pages may send HTTP requests to this node (CORS). */
   readonly corsOrigins: readonly string[];
   /**
    * The number of partitions in the ring. It is set when a cluster is bootstrapped, to the default if this is
@@ -84,8 +83,8 @@ export interface NodeConfig {
   readonly reapIntervalMs: number;
   readonly messageLifeMs: number;
   /**
-   * How long the node keeps the values that were discarded from conflicts or overwritten under last-write-wins. With 0
-   * it keeps none.
+   * How long the node keeps, for people to restore, the values that were overwritten under last-write-wins, and the
+   * conflicting values of documents that a write has discarded without its writer having seen them. 0 turns that off.
    */
   readonly lwwHistoryMs: number;
   /**

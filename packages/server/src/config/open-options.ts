@@ -1,6 +1,6 @@
 /**
- * Converts the options of `open` to the configuration of a node. Each option is a setting of `kvorum start`, with its
- * name in camel case.
+ * Converts the options with which `open` embeds a node to that node's configuration. Each field of `NodeOptions` is a
+ * setting of `kvorum start`, with its name in camel case.
  */
 import { ConfigError } from "./config-error.js";
 import type { Address } from "./address.js";
@@ -21,8 +21,8 @@ export interface NodeOptions {
   /** The node's name (default `n1`). A data directory must always be opened under the same name. */
   readonly name?: string | undefined;
   /**
-   * The address of the peer port, at which other nodes and clients reach this node. Without it the node runs alone: it
-   * opens no peer port, and connects only to the other clusters that its `links` name.
+   * The address of the peer port, at which other nodes and clients reach this node. Without it the node forms a cluster
+   * of one, and opens no peer port. It can still connect to other clusters, to replicate buckets with them (`links`).
    */
   readonly listen?: string | undefined;
   /** The address for HTTP, including metrics. Without it the node does not serve HTTP. */
@@ -30,8 +30,8 @@ export interface NodeOptions {
   /** The address for the DynamoDB API. Without it the node does not serve that API. */
   readonly dynamodb?: string | undefined;
   /**
-   * Declares that you encrypt the disks (`encryption`) or take backups (`recovery`), so that DynamoDB tables accept and
-   * report these settings.
+   * Declares that you encrypt the disks (`encryption`) or take backups (`recovery`) yourself. DynamoDB tables then
+   * accept and report Amazon's settings for encryption at rest and for point-in-time recovery, respectively.
    */
   readonly dynamodbProvided?: readonly ("encryption" | "recovery")[] | undefined;
   /** The twelve digits of the account id in ARNs (default: derived from the cluster's id). */
@@ -42,8 +42,8 @@ export interface NodeOptions {
    */
   readonly seeds?: readonly string[] | undefined;
   /**
-   * Host names by which HTTP clients reach this node besides its own, such as a load balancer's. Requests for unknown
-   * public names are refused, as a protection against DNS rebinding.
+   * Host names by which HTTP clients reach this node besides its own, such as a load balancer's. To prevent DNS
+   * rebinding, the node refuses a request whose `Host` is an unknown name that anyone could have registered in the DNS.
    */
   readonly httpHosts?: readonly string[] | undefined;
   /** Origins of web pages that may use this node over HTTP, such as `https://app.example`. */
@@ -99,13 +99,16 @@ export interface NodeOptions {
    * index of keys needs additional memory. The default depends on the container's limit, or on the machine's memory.
    */
   readonly memory?: number | string | undefined;
-  /** The maximum size of a value that a client writes: a number of bytes, or a text such as `4MiB`. */
+  /**
+   * The maximum size of a value that a client writes: a number of bytes, or a text such as `4MiB`. The items of
+   * DynamoDB tables have Amazon's limit instead.
+   */
   readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
   /**
-   * Limits the total size of a key's siblings, not counting the largest one. A write that adds a sibling is rejected if
-   * it would exceed this, or `valueBytesMax` if that is more. This limit never rejects a second sibling, and the undo
-   * of a conflict's resolution may exceed it.
+   * Limits the total size of a key's siblings, not counting the largest one. If `valueBytesMax` is higher, that is the
+   * limit instead. A write is rejected if it adds a third or later sibling and the total would exceed the limit. The
+   * undo of a conflict's resolution may exceed it.
    */
   readonly siblingsBytesMax?: number | string | undefined;
   readonly gossipInterval?: string | undefined;
@@ -113,8 +116,9 @@ export interface NodeOptions {
   readonly handoffInterval?: string | undefined;
   readonly hintTtl?: string | undefined;
   /**
-   * How long you can view and restore the values that were discarded from a document's conflicts, or overwritten in
-   * last-write-wins buckets (default `24h`). With `0`, none are kept.
+   * How long you can view and restore the values that were overwritten in last-write-wins buckets, and the conflicting
+   * values of documents that a write has discarded without its writer having seen them (default `24h`). `0` turns that
+   * off.
    */
   readonly lwwHistory?: string | 0 | undefined;
 }
@@ -135,7 +139,8 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
     const value = given.get(optionName(name)) ?? settingOf(name).fallback;
     if (value !== undefined) settings[name] = value;
   }
-  // Round down, because a program may pass a fraction of its memory, which is seldom a whole number of bytes.
+  // A program may compute `memory` as a share of the machine's, such as a third. The schema accepts only whole numbers,
+  // so it is rounded down.
   if (typeof options.memory === "number") settings["memory"] = Math.floor(options.memory);
   const parsed = schema.safeParse(settings);
   if (!parsed.success) {
@@ -149,8 +154,8 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
       "seeds requires listen, because the other nodes must be able to reach this one; give listen as HOST:PORT",
     );
   }
-  // The schema has filled in the default addresses of `kvorum start`. They are removed below, because an embedded node
-  // opens only the ports that were asked for.
+  // `settings` has the default `listen` and `http` addresses of `kvorum start` if none were given. Those are removed
+  // below, because an embedded node opens only the ports that were asked for.
   const asked = toNodeConfig(parsed.data);
   if (asked.changesWeight === true && asked.weight === undefined)
     throw new ConfigError("changeWeight requires weight, the new weight of this node");

@@ -23,7 +23,7 @@ export interface ConfigSources {
 
 export interface ResolvedConfig {
   readonly config: NodeConfig;
-  /** Each setting that has a value, with its text and its origin. */
+  /** The settings as the user gave them, or their defaults, before parsing, each with where it came from. */
   readonly raw: ReadonlyMap<SettingName, RawSetting>;
 }
 
@@ -120,8 +120,8 @@ function unreachable(name: "listen" | "http" | "advertise" | "http-advertise", {
  */
 const OTHER_VARIABLES = /^KVORUM_(URL$|TOKEN$|LINK_TOKEN$|GRANT_KEY$|WRITER$|CONFIG$|TEST_)/;
 /**
- * Variables that Kubernetes and Docker set in containers for a service or link whose name begins with "kvorum". They
- * are not refused as unknown settings.
+ * Environment variables that Kubernetes and Docker inject into containers, with the address of a service or a linked
+ * container whose name begins with "kvorum". They look like settings, but are not refused as unknown ones.
  */
 const SERVICE_VARIABLES =
   /^KVORUM_(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)$/;

@@ -68,7 +68,7 @@ function duration(fromMs: number, toMs: number): z.ZodType<number, string | numb
   });
 }
 
-/** A whole number: files contain it as a number, flags and environment variables as text. */
+/** A schema for a whole number between `from` and `to`, inclusive, which may be given as a number or as text. */
 function whole(from: number, to: number): z.ZodType<number, string | number> {
   const allowed = `a whole number from ${from} to ${to}`;
   return text(allowed, (written) => {
@@ -100,8 +100,8 @@ const flag = parsed(z.union([z.boolean(), z.string(), z.number()], onOff), onOff
 });
 
 /**
- * A list: files contain an array, flags and environment variables a text with commas. `what` describes an item, such as
- * "HOST:PORT".
+ * A schema for a list, given as an array of strings or as one text whose items are separated by commas or white space.
+ * `what` describes an item in the error message, such as "HOST:PORT".
  */
 function list<T>(what: string, item: z.ZodType<T, string | number>): z.ZodType<T[], string | string[]> {
   return z

@@ -11,8 +11,8 @@ export interface Setting {
   /** The default value, as a user would write it. */
   readonly fallback?: string;
   /**
-   * Set for settings that `kvorum dev` does not pass on to all its nodes unchanged, such as those that differ between
-   * nodes, or that matter only when a cluster is bootstrapped.
+   * Set for a setting that `kvorum dev`, which runs a local cluster, does not simply pass on to all its nodes. Examples
+   * are those that differ between nodes, and those that matter only when a cluster is bootstrapped.
    */
   readonly own?: true;
   /** Set for a setting whose value must not appear in messages or in the output of `kvorum config`. */

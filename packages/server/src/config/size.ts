@@ -3,9 +3,9 @@
 const units = { TiB: 1024 ** 4, GiB: 1024 ** 3, MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
 
 /**
- * Parses a size into bytes. Returns undefined if `text` is not a size. `MB` and `M` also mean 1,024 KiB, as in the
- * settings of PostgreSQL and nginx: since that is more than a million bytes, a limit refuses nothing that its author
- * meant to allow.
+ * Parses a size into bytes. Returns undefined if `text` is not a size. All units are powers of 1,024, so `MB` and `M`
+ * mean MiB, as in the settings of PostgreSQL and nginx. Someone who meant a million bytes thus gets a slightly higher
+ * limit, and never a lower one.
  */
 export function parseSize(text: string): number | undefined {
   const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmgt])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
@@ -16,7 +16,7 @@ export function parseSize(text: string): number | undefined {
   return Math.round(Number(match[1]) * 1024 ** " kmgt".indexOf(match[2] ?? " "));
 }
 
-/** Uses the largest unit that needs no fraction: 1,048,576 is `1MiB`. */
+/** Formats a size for people, in the largest unit that needs no fraction: 1,048,576 is `1MiB`. */
 export function formatSize(bytes: number): string {
   for (const [unit, size] of Object.entries(units))
     if (bytes >= size && bytes % size === 0) return `${bytes / size}${unit}`;

@@ -1,4 +1,6 @@
-/** Interprets paths as people type them, and small text files as their editors save them. */
+/**
+ * Interprets input that people write by hand: paths that begin with `~` or `$HOME`, and text files in UTF-8 or UTF-16.
+ */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 
@@ -23,15 +25,18 @@ export function needsShell(path: string): boolean {
 }
 
 /**
- * Detects UTF-16 from a file's first bytes: a byte order mark, or two Latin letters with their zero bytes. Undefined
- * for other encodings.
+ * Detects UTF-16 from a file's first four bytes: they begin with a byte order mark, or every second one is zero, as in
+ * ASCII text that was saved as UTF-16. Undefined otherwise.
  */
 export function utf16Of(head: Buffer): "utf-16le" | "utf-16be" | undefined {
   const begin = head.toString("hex", 0, 4);
   return /^(fffe|..00..00)/.test(begin) ? "utf-16le" : /^(feff|00..00)/.test(begin) ? "utf-16be" : undefined;
 }
 
-/** The text of a file in UTF-8 or UTF-16, without a byte order mark. Bytes that are neither become U+FFFD. */
+/**
+ * Decodes a text file that an editor has saved as UTF-8 or UTF-16, and removes its byte order mark. Invalid bytes
+ * become U+FFFD.
+ */
 export function savedText(bytes: Buffer): string {
   return new TextDecoder(utf16Of(bytes) ?? "utf-8").decode(bytes).replace(/^\ufeff+/, "");
 }

@@ -1,5 +1,5 @@
 /**
- * Works on many keys with limited concurrency: enough at once to keep the disks busy, and few enough to leave capacity
+ * How many keys a bulk operation works on concurrently: enough to keep the disks busy, and few enough to leave capacity
  * for clients.
  */
 const AT_ONCE = 16;

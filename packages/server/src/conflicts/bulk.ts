@@ -186,9 +186,9 @@ function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
 }
 
 /**
- * The keys that a rule has resolved are listed in stored JSON documents, for undo. This is the most entries in one such
- * document: `items` applies if any has a sort key, and otherwise `keys`. So many fit into the size limit of a value,
- * even if JSON escapes each byte of their names with six.
+ * The keys whose conflicts a rule has resolved are listed in stored JSON documents, for undo. This is the most entries
+ * in one such document: `items` applies if any has a sort key, and otherwise `keys`. That many fit into the size limit
+ * of a value, even if each byte of their names takes six in JSON, as `\u0001` does.
  */
 const DONE_PER_DOCUMENT = { keys: 128, items: 24 };
 

@@ -99,9 +99,9 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
 };
 
 /**
- * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES`. The original
- * is listed in `writeComputations`, which can have a worker process of their own. The copy is not listed there, so that
- * a large resolution does not occupy the process that applications' patches need.
+ * Computes the change record for the value that resolves a conflict. It is `RECORD_CHANGES` under another name. That
+ * computation is among those of applications' writes (`writeComputations`), which can get a worker process of their
+ * own. This copy is not, so that a large resolution does not occupy that process and delay those writes.
  */
 export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 

@@ -1,6 +1,6 @@
 /**
- * What writing a resolution (a *decision*) and undoing it have in common. Their writes have idempotency keys that are
- * derived from the resolution's ID, by which their versions are recognized later.
+ * What writing a conflict's resolution (a *decision*) and undoing it have in common. Their writes normally have
+ * idempotency keys that are derived from the resolution's ID, by which their versions are recognized later.
  */
 import { conflictStory, peekContext, type KeyState, type Sibling } from "@kvorum/core";
 import type { ShownVersion } from "@kvorum/core/checks";
@@ -58,8 +58,8 @@ export function isWrittenBy(
 
 /**
  * The versions of `state` that `context` covers, oldest first: those that were shown to the person who read that
- * context. A delete is included only if it conflicts with one of the values. Versions that have expired since `state`
- * was read still count, so that each version keeps its index.
+ * context. A delete is included only if it conflicts with one of the values. Expiry is ignored, so that the same state
+ * always gives the same list: an undo identifies the versions by their indexes in it.
  * @throws NodeFailure if the context is invalid
  */
 export function shownIn(keys: NodeKeys, bucket: string, state: KeyState, context: Uint8Array): readonly Sibling[] {

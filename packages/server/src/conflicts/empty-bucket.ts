@@ -23,7 +23,7 @@ export async function emptyPage(
   const names = page.keys.map((key, at) => ({ bucket, key, sort: page.sorts?.[at] }));
   const isDeleted = await eachOf(names, async (name) => {
     try {
-      // Without a context, a delete removes what a quorum sees now.
+      // A delete without a context first reads the key from a quorum, and removes all versions that it finds.
       await keys.write(name, { value: undefined, context: new Uint8Array(), writer: by });
       return true;
     } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * Erases what the conflict inbox keeps about keys that were purged (erased on request, with their past values) or
- * deleted with their bucket: who resolved their conflicts, people's notes on them, and the old versions that are kept
+ * Erases what is stored about the conflicts of keys that were purged (erased on request, with their past values) or
+ * deleted with their bucket: who resolved those conflicts, people's notes on them, and the old versions that are kept
  * for undo.
  */
 import { limits, type Purged } from "@kvorum/core";
@@ -19,9 +19,10 @@ export function forgetBucket(keys: NodeKeys, bucket: string): Promise<void> {
 }
 
 /**
- * Erases what the conflict inbox has stored about keys that were purged, which means erased on request together with
- * their past values. Purges that arrive while an erasure is running are handled together in the next one, because all
- * of them change the same two documents: the history of resolutions, and people's notes on conflicts.
+ * Erases the resolutions, people's notes and undo data that are stored about the conflicts of purged keys. To purge a
+ * key is to erase it on request, with its past values. Purges that arrive while an erasure is running are handled
+ * together in the next one, because all of them change the same two documents: the history of resolutions, and the
+ * notes.
  */
 export class PurgedKeys {
   #waiting: Purged[] = [];
@@ -36,7 +37,8 @@ export class PurgedKeys {
     this.#waiting.push(purged);
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // The work starts in a later turn of the event loop, because the node calls `add` in the middle of a write.
+    // The node calls `add` from within its own handling of a purge. The erasure reads and writes through that node, so
+    // it starts in a later turn of the event loop.
     setImmediate(() => void this.#work());
   }
 

@@ -56,9 +56,10 @@ export interface Resolution {
   readonly pages: number;
   readonly undone: Undone | null;
   /**
-   * Set if a client wrote the key between the read on which the resolution is based and the resolution itself, so that
-   * both writes remain as siblings. Such a resolution cannot be undone, because an undo would lose that write (I1756).
-   * It is never set in a last-write-wins bucket, where the resolution replaces that write too.
+   * Set if the node found, just before it wrote the resolution, that a client had written the key since the read on
+   * which the resolution is based. Both writes then remain as siblings, and the resolution cannot be undone, because an
+   * undo would lose the other write (I1756). It is never set in a last-write-wins bucket, where the resolution replaces
+   * that write too.
    */
   readonly wasConcurrent?: true | undefined;
 }
@@ -103,9 +104,9 @@ export interface HistoryLine extends Resolution {
 }
 
 /**
- * Adds to each resolution of a conflict whether it can be undone. It can if it is its key's latest, is not undone yet,
- * was not concurrent with another write, and is younger than `KEPT_SECONDS`, after which the versions that it replaced
- * are no longer stored. `entries` must have the newest first.
+ * Adds to each resolution of a conflict whether an undo is offered for it. That is so if it is its key's latest, is not
+ * undone yet, was not concurrent with another write, and is younger than `KEPT_SECONDS`, after which the versions that
+ * it replaced are no longer stored. `entries` must have the newest first.
  */
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();

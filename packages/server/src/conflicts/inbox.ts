@@ -148,8 +148,8 @@ export interface ShownConflict {
   readonly story: ConflictStory;
   /**
    * The key's encoded state. The client sends it back with its resolution, so that the node knows which versions were
-   * shown even if they have been replaced by then (shown-state.ts). It is left out if it is too large, and normally
-   * also for a key without a conflict.
+   * shown even if they have been replaced by then (shown-state.ts). It is left out if it is too large, or if the key
+   * has no value. For a key with one version, it is set only if {@link showConflict} is called with `withReading`.
    */
   readonly state: Uint8Array | undefined;
   /**
@@ -173,8 +173,9 @@ export interface ShownConflict {
    */
   readonly merge: Uint8Array | undefined;
   /**
-   * Set if a delete is concurrent with edits, unless the versions are too large to merge: for each version, the JSON of
-   * its changes that the delete had not seen (see {@link RACED_EDITS}).
+   * Set if a delete is concurrent with edits, unless the versions are too large to merge. For each version, it has the
+   * JSON of the changes that the delete had not seen, so that a person can tell what choosing the delete would lose
+   * (see {@link RACED_EDITS}).
    */
   readonly edits: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];

@@ -1,6 +1,6 @@
 /**
- * Splits a merge of JSON values into the rows that a person sees: fields, and elements of lists. A subtree that is
- * equal in all versions is one row. An *open* path is one with an unresolved conflict.
+ * Splits a merge of JSON values into the rows that a person sees: fields, and elements of lists. A subtree that no
+ * version has changed is one row. An *open* path is one with an unresolved conflict.
  */
 import {
   RulesAt,
@@ -181,9 +181,9 @@ export class JsonParts {
   }
 
   /**
-   * The extra row of the displayed comparison that shows the order of a list's elements. `like` is the path step of any
-   * one element, and says which field identifies elements. Undefined if there is no such field, as in a set, or if the
-   * order has no conflict and each version agrees with the merged order.
+   * The extra row of the displayed comparison that shows the order of a list's elements. `like` is the last step in the
+   * path of any one element, and its `by` names the field that identifies elements, such as `id`. Undefined if there is
+   * no such field, as in a set, or if the order has no conflict and each version agrees with the merged order.
    */
   #order({ values, result, ancestor }: Place, id: string, like: PathStep | undefined): Part | undefined {
     if (typeof like !== "object" || like.by === undefined) return undefined;
@@ -243,8 +243,9 @@ function placedOf({ id, steps }: Place): Pick<Part, "id" | "name" | "identity"> 
 }
 
 /**
- * The members of an object by name, or the elements of a list by identity. `like` is the path step of any one child,
- * and tells which of the two applies, and which field identifies an element.
+ * The members of an object by name, or the elements of a list by identity. `like` is the last step in the path of any
+ * one child: a string for an object's member, and an object for a list's element. An element's identity is the JSON of
+ * its field `like.by`, or without `by` of the whole element.
  */
 function childrenOf(value: Json | undefined, like: PathStep | undefined): ReadonlyMap<string, Json> {
   if (typeof like !== "object") return new Map(isJsonObject(value) ? Object.entries(value) : []);

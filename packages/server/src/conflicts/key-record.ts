@@ -39,8 +39,8 @@ interface Header extends Name {
   readonly shown: string;
   /**
    * The key's context at the time when the undo of its last resolution began, in base64url; null if no undo has begun.
-   * It is stored before any version is restored, so that a retry of the undo can tell that it is one, and derives the
-   * same idempotency keys.
+   * It is stored before any version is restored. A retry of the undo thereby learns that it is a retry, and uses this
+   * same context, so that its versions count as the same writes.
    */
   readonly undoneWith: string | null;
   /**

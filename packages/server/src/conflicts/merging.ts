@@ -1,4 +1,4 @@
-/** Merges versions with the rules of a bucket. */
+/** Binds the merge of a key's versions to a bucket's merge rules, and to the line-by-line merge for texts. */
 import { mergeText } from "@kvorum/client/internal";
 import {
   mergeVersions,

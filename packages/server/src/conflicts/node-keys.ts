@@ -83,8 +83,8 @@ export interface KeyWrite {
    */
   readonly operation?: string;
   /**
-   * Set if this write is the save of a document, which stores an edited copy that was read earlier. The write's
-   * idempotency key is then derived from it, and `operation` is not used.
+   * Set if this write stores an edited copy of a document that was read earlier. The write's idempotency key is then
+   * derived from `saver`, which identifies that read and its caller, and `operation` is not used.
    */
   readonly saver?: Saver | undefined;
   /**
@@ -93,8 +93,8 @@ export interface KeyWrite {
    */
   readonly isFirst?: boolean;
   /**
-   * Says that the value has been checked to be a valid item of the DynamoDB table that the bucket holds. Such a bucket
-   * rejects all other writes.
+   * Says that the write has been checked to be valid for the DynamoDB table that the bucket holds. Without this, a
+   * table's bucket rejects the write.
    */
   readonly isOfTable?: boolean;
   /** The change record, which says what the write changes. Without one, the coordinator computes it if it can. */
@@ -136,7 +136,8 @@ export class NodeKeys {
 
   /**
    * A copy of this object with a new deadline, one full timeout from now. All calls through one object share its
-   * deadline. So work takes a copy for each step if its duration grows with the data, or if it must not stop half done.
+   * deadline. A caller therefore takes a new copy for each step of work whose length grows with the data, or that must
+   * not time out when it is half done.
    */
   renewed(): NodeKeys {
     return new NodeKeys(this.#options);
@@ -280,9 +281,9 @@ export class NodeKeys {
   }
 
   /**
-   * Runs follow-up work for a write that has succeeded, whose request must not fail because of it. The work gets a new
-   * timeout. If it fails with a `NodeFailure`, this logs the warning `lack`, which says what is missing as a result,
-   * and returns undefined.
+   * Runs follow-up work after a write, such as updating the history of resolutions, which must not change the request's
+   * outcome. The work gets a new timeout. If it fails with a `NodeFailure`, this logs the warning `lack`, which says
+   * what is missing as a result, and returns undefined.
    */
   async afterwards<T>(lack: string, work: (keys: NodeKeys) => Promise<T>): Promise<T | undefined> {
     try {

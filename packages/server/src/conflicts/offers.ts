@@ -19,8 +19,8 @@ export function isWoven({ candidates }: OpenPath, values: Values): boolean {
  * has each version's own value at the path.
  *
  * A version that is not part of the conflict cannot offer its own value, which lacks those changes. It offers the
- * newest conflicting value of its own JSON type, or else the newest of all. Matching the type ensures that an edit
- * which was merged with another is not shown as a removal.
+ * newest conflicting value of the same kind as its own (list, object, scalar, or null or missing), or else the newest
+ * of all. So a version that has edited a list is not shown as having removed it.
  */
 export function wovenOffers({ candidates }: OpenPath, values: Values): Values {
   return values.map((own, at) => {

@@ -1,6 +1,7 @@
 /**
- * Lists the values that were overwritten under last-write-wins or discarded from a conflict, and restores one of them
- * (decision 56). Restoring counts as a resolution, and can be undone like any other.
+ * Lists a key's lost values, and restores one of them (decision 56): those that were overwritten under last-write-wins,
+ * and conflicting values that a write has discarded without its writer having seen them. Restoring counts as a
+ * conflict's resolution, and can be undone like any other.
  */
 import { formatDot, isHiddenByDelete, live, RESTORE_DISCARD, versionsOf, type PastVersion } from "@kvorum/core";
 import { writeBack } from "@kvorum/core/checks";
@@ -17,7 +18,7 @@ export class UnknownVersion extends Error {
 
 /**
  * The values in the key's history that it no longer has, newest first: those that were overwritten under
- * last-write-wins, or discarded when a conflict was resolved.
+ * last-write-wins, and conflicting values that a write has discarded without its writer having seen them.
  */
 export async function listOverwritten(keys: NodeKeys, name: Name): Promise<readonly PastVersion[]> {
   const { id } = keys.keyOf(name);
@@ -56,9 +57,10 @@ export async function restoreVersion(
 }
 
 /**
- * Brings back a value that was discarded when a conflict at one path of a document was resolved. It is written as an
- * edit of the current document, which changes only that path, and recreates the objects around it if they were removed
- * (I925). An item of a DynamoDB table is written as a whole instead, and only if it has no other conflict.
+ * Brings back a conflicting value at one path of a document, which a write has discarded without its writer having seen
+ * it. It is written as an edit of the current document, which changes only that path, and recreates the objects around
+ * it if they were removed (I925). An item of a DynamoDB table is written as a whole instead, and only if it has no
+ * other conflict.
  */
 async function restoreCandidate(
   keys: NodeKeys,

@@ -1,6 +1,6 @@
 /**
- * Explains in plain words why a key has several versions. It says only what the versions' vector clocks and origins
- * prove. For example, it never says when a writer read the key, because that is not stored.
+ * Explains in plain words why a key has several versions. It says only what is stored with the versions, such as their
+ * clocks, times and writers. For example, it never says when a writer read the key, because that is not stored.
  */
 import { stampMs, type ConflictStory, type Parties, type Sibling } from "@kvorum/core";
 import { letterOf } from "@kvorum/core/checks";
@@ -8,7 +8,7 @@ import { letterOf } from "@kvorum/core/checks";
 export interface ReasonText {
   /** The cause of the conflict, in one sentence. */
   readonly summary: string;
-  /** Further details; may be empty. */
+  /** A further sentence, such as how far apart in time the versions were written. It may be empty. */
   readonly detail: string;
 }
 

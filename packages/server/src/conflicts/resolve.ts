@@ -44,7 +44,7 @@ export interface Decision {
   readonly id?: string;
   /**
    * The causal context of the read on which the resolution is based. The versions that it covers are the ones being
-   * resolved. Empty if that read found no key.
+   * resolved. It may be empty if that read found no key.
    */
   readonly context: Uint8Array;
   /**
@@ -107,8 +107,8 @@ export interface Resolved {
 }
 
 /**
- * Thrown if a resolution asks for the merge of the versions, but the rule cannot give a result, for example because the
- * merge has conflicts that it leaves open. `undecided` says why.
+ * Thrown if a request asks to resolve a conflict by merging its versions automatically, but that gives no result, for
+ * example because some paths still conflict. `undecided` says why.
  */
 export class Unmerged extends Error {
   override readonly name = "Unmerged";
@@ -121,9 +121,9 @@ export class Unmerged extends Error {
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
   const { how, by, batch, saver } = decision;
   const table = keys.tableOf(name.bucket);
-  // An empty context means that the client's read found no key. Except in a DynamoDB table, it is replaced by the
-  // context of a read that found nothing, because a document's write without a context would overwrite a value that was
-  // created since (I1130).
+  // An empty context means that the client's read found no key. But a document's write without a context overwrites
+  // whatever another client has created since. So, except in a DynamoDB table, the write gets a special context that
+  // covers no version, and thus replaces none (I1130).
   const isNew = decision.context.length === 0 && table === undefined;
   const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;
   if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
@@ -360,10 +360,10 @@ async function record(
 }
 
 /**
- * Computes the change record for the value that resolves a conflict, in which each choice among conflicting values
- * counts as a new change (I297). Undefined where none is needed, as for a delete or under last-write-wins, and if the
- * values are too large. It is also undefined if `state` lacks a version that the context covers, because a record
- * without that version's changes would be wrong.
+ * Computes the change record for the value that resolves a conflict. It records the value that was chosen at each
+ * conflicting path as set by this write (I297). Undefined where no record is needed, as for a delete or under
+ * last-write-wins, and if the values are too large. It is also undefined if `state` lacks a version that the context
+ * covers, because a record without that version's changes would be wrong.
  */
 async function changesOf(
   keys: NodeKeys,
@@ -372,7 +372,7 @@ async function changesOf(
   { value, contentType = "", context }: KeyWrite,
 ): Promise<Uint8Array | undefined> {
   const { text } = keys.primitives;
-  // A write that creates the key needs no change record from here, because the coordinator makes that one itself.
+  // A write that creates the key has no earlier versions to be compared with, so no change record is computed here.
   const seen = context.length === 0 || isTokenOfNothing(context) ? undefined : peekContext(text, context)?.vector;
   if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
   const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));

@@ -1,7 +1,7 @@
 /**
- * JSON documents that the nodes keep in the store itself, in a bucket of their own: replicated, repaired and expiring
- * as any other key. Two nodes may change one at the same time. Then it has siblings, which each reader merges, until
- * the next change replaces them.
+ * JSON documents that the nodes store about conflicts, such as the history of resolutions. They are ordinary keys in
+ * the cluster's internal bucket, and so are replicated and repaired like any other. If two nodes change one at the same
+ * time, it has siblings, which each reader merges until the next change replaces them.
  */
 import { SYSTEM_BUCKET, live } from "@kvorum/core";
 import type { z } from "zod";

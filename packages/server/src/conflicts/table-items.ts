@@ -19,8 +19,8 @@ import { NodeFailure } from "../base/node-failure.js";
 export interface TableName {
   readonly name: string;
   /**
-   * The values of the item's key attributes, as an SDK writes them. People need these, because the names under which
-   * numeric and binary keys are stored are not readable.
+   * The value of the item's partition key as an SDK writes it, and in `sort` that of its sort key. People need these,
+   * because the names under which numeric and binary keys are stored are not readable.
    */
   readonly key: string;
   readonly sort?: string | undefined;
@@ -46,8 +46,8 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 /**
  * Checks that the value which resolves a conflict in a DynamoDB table is a valid item with an unchanged key, and
  * returns the write in the form that the table stores (I407). A delete is always accepted. `shown` are the versions
- * being resolved: a value that one of them already has need not fit the key types of the table's indexes, because it
- * may be older than they are.
+ * being resolved. An attribute value that one of them already has need not fit the key type of an index, because it may
+ * have been written before that index was created.
  * @throws NodeFailure if the value is no valid item of this table, or has another key
  */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {

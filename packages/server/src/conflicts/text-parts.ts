@@ -1,6 +1,6 @@
 /**
- * Splits a merge of texts into runs of lines, for each of which a person can choose a version. The line ends of all
- * texts here have been normalized to line feeds.
+ * Splits a merge of texts into runs of lines, which a person sees as unchanged, merged or conflicting. The line ends of
+ * all texts here have been normalized to line feeds.
  */
 import { textHunks, type TextHunk } from "@kvorum/client/internal";
 import type { Merge, OpenPath } from "@kvorum/core";
@@ -60,8 +60,8 @@ function compared(merge: Merge, texts: readonly string[], old: string | undefine
   const [open] = merge.open;
   const result = open === undefined && typeof merge.value === "string" ? withPlainLineEnds(merge.value) : undefined;
   if (old !== undefined) {
-    // A version that is not among the conflicting values has no change that the others have not seen, so it counts as
-    // equal to the ancestor.
+    // If there is a conflict, a version that holds none of the conflicting texts has no change that the others have not
+    // seen. It is compared as if it were equal to the ancestor.
     const isStale = (at: number): boolean => open?.candidates.some(({ versions }) => versions.includes(at)) === false;
     const sides = texts.map((text, at) => (isStale(at) ? old : text));
     const hunks = textHunks(old, sides);

@@ -1,7 +1,8 @@
 /**
- * Undoes a resolution, without reverting any other write (I238). It is not enough that the key holds no other version:
- * a later write may have expired, and a later delete's tombstone may be gone. So the key's state must show that the
- * resolution was its last write. The exception is a resolution that was a delete, once nothing is left of the key.
+ * Undoes the resolution of a conflict, without reverting any other write (I238). It is not enough that the key holds no
+ * other version: a later write may have expired, and a later delete's tombstone may be gone. So the key's state must
+ * show that the resolution was its last write. Only a resolution that deleted the key can be undone without that proof,
+ * once its tombstone has been garbage-collected.
  */
 import {
   asRestoring,
@@ -78,8 +79,8 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   // `wrote`. That release set the mark before it restored the versions, so its undo may be unfinished.
   if (resolution.undone !== null && known.wrote !== undefined) return values;
 
-  // The context that the undo's first attempt has read is stored before the versions are written. From it, a retry
-  // learns that the undo has begun, and derives the same idempotency keys for the restored versions.
+  // The context that the undo's first attempt has read is stored before the versions are written. A retry thereby
+  // learns that the undo has begun, and uses that same context, so that its versions count as the same writes.
   const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
   if (known.undoneWith === null) {
     const begin = (now = known): KeyRecord => {
@@ -114,9 +115,10 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
 }
 
 /**
- * The idempotency keys with which the undo of resolution `id` can restore this many versions: two for each. Normally
- * the first half is used. Earlier releases could stop an undo with only some versions restored. To finish such an undo,
- * all versions are written again under the second half, so that they are not mistaken for retries.
+ * The idempotency keys that the undo of resolution `id` may use to restore this many versions: two for each version.
+ * Normally it uses the first half of the list. But an earlier release could stop an undo with only some versions
+ * restored. To finish such an undo, all versions are written again with the second half, because under the same keys
+ * they would be taken for retries.
  */
 function namesOfUndo(id: string, versions: number): string[] {
   return Array.from({ length: 2 * versions }, (_, at) => undoWrite(id, at));
@@ -131,7 +133,7 @@ function named(keys: NodeKeys, name: Name, version: Restoring, operation: string
 
 /**
  * The writes with which an undo restores the `versions` that a resolution has replaced. `place` is each one's index in
- * `versions`. If there are no versions, the resolution gave the key its first value, and a delete undoes it.
+ * `versions`. If there are no versions, the key had no value before the resolution, so the undo is a delete.
  */
 async function writesThatRestore(
   keys: NodeKeys,
@@ -163,16 +165,17 @@ function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn:
   }
   const isOnlyWrite = writesBetween(before, now) === 1;
   if (versions.length > 0) {
-    // With last-write-wins, the resolution may also have replaced a write that arrived after the state for undo was
-    // stored. An undo would not restore that write, so it is refused.
+    // With last-write-wins, the resolution may also have replaced a write that arrived after `before` was stored. An
+    // undo would not restore that write. So in such a bucket, an undo begins only if the resolution was the only write
+    // since `before`.
     if (known.replacedAll !== true || known.undoneWith !== null || isOnlyWrite) return;
     throw new ChangedSince("another client wrote this key at the same time");
   }
-  // The key has no version, because the resolution's value has expired. Its vector clock remains, and shows that there
-  // was no other write, so the undo is allowed.
+  // The key has no version, as when the resolution's value has expired. The undo is allowed if the key's vector clock
+  // remains, and shows that the resolution was the only write since `before`.
   if (isOnlyWrite && known.undoneWith === null && now.vector.compare(before.vector) === "after") return;
-  // The resolution was a delete, and its tombstone has been garbage-collected with the key's clock. The undo is
-  // allowed, because no later write can have seen the versions that it deleted.
+  // If the resolution was a delete, its tombstone may have been garbage-collected, together with the key's clock.
+  // Nothing is then stored that the undo could overwrite, so it is allowed.
   if (known.wrote === "delete" && now.vector.isEmpty && known.resolutions[0]?.undone === null) return;
   throw new ChangedSince("this key was deleted or has expired since");
 }

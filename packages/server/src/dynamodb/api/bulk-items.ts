@@ -1,5 +1,6 @@
 /**
- * Scan and PutItem for `import` and `export`. Their requests come through the REST API, which has checked the token.
+ * Runs DynamoDB's Scan and PutItem for the commands `export` and `import`, which copy a table's items. Their requests
+ * come through the REST API, which has already authenticated the caller.
  */
 import type { Caller } from "@kvorum/core";
 import { parsingBody } from "../model/body.js";
@@ -58,7 +59,8 @@ export class BulkItems {
     if (typeof item !== "object" || item === null) return undefined;
     const schema = this.#table.key;
     try {
-      // Only the key is validated here. `put` validates the whole item later.
+      // The result only groups the items that have the same primary key, so that an import writes them in order. So
+      // only the key is validated here, and `put` validates the whole item later.
       const key = readItem(keyOf(schema, item as Item));
       checkKeyIn(schema, key);
       return JSON.stringify(namesOfKey(schema, key));

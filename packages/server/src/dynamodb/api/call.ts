@@ -1,4 +1,4 @@
-/** The {@link Context} of one request. */
+/** Builds the {@link Context} that an operation of the DynamoDB API gets for one request. */
 import { fail, refusalOf, type Failure, type RequestOptions, type Right } from "@kvorum/core";
 import { parseArn, tableArn } from "../model/arn.js";
 import { DynamoError, echo, invalid, noSuchTable, UnconfirmedRefusal } from "../model/errors.js";
@@ -35,9 +35,8 @@ export function contextOf(
     hangup: kind === "read" ? exchange.connection.hangup : undefined,
   });
 
-  // The API stops retrying a request once its token is invalid or its client is gone. The request's body would
-  // otherwise stay in memory without counting against any budget, and its write could take effect long after the client
-  // has given up.
+  // The API stops retrying a request once its token is invalid or its client is gone. An abandoned request would
+  // otherwise keep its body in memory, and its write could take effect long after the client has given up.
   const obstacle = (): Failure | undefined => {
     if (!caller.isValid) return REVOKED;
     return socket.destroyed || !exchange.open ? UNAWAITED : undefined;

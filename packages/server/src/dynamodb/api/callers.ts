@@ -1,4 +1,6 @@
-/** Finds out who has sent a request: by its signature if the cluster asks for tokens. */
+/**
+ * Finds out who has sent a request to the DynamoDB API. If the cluster requires tokens, it verifies the AWS signature.
+ */
 import type { IncomingMessage } from "node:http";
 import { everyone, type AccessControl, type Caller } from "@kvorum/core";
 import { accessKeyOf, tokenIdOfKey } from "../model/access-keys.js";

@@ -91,8 +91,9 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
 }
 
 /**
- * Whether a request is signed and does not come from a browser. Browsers send `Origin` with every POST. In a cluster
- * that requires tokens, such a request needs none of the checks against foreign web pages.
+ * Whether a request is signed and does not come from a browser, which would send `Origin` with every POST. In a cluster
+ * that requires tokens, a signed request from a program skips the checks of `Origin` and `Host` that keep foreign web
+ * pages out.
  */
 function isSignedByProgram({ headers }: IncomingMessage): boolean {
   return headers.authorization !== undefined && (headers.origin ?? headers["sec-fetch-site"]) === undefined;

@@ -31,9 +31,9 @@ export type Operation = (request: unknown, context: Context) => Promise<object |
 
 /**
  * Runs an operation. A member that has just started or was paused first waits, for at most a second, for the metadata
- * that it has missed. It may still know a table that was replaced, and would acknowledge writes to it (I445). If the
- * operation is refused only because this member does not know of something, such as a new table (`UnconfirmedRefusal`),
- * the member synchronizes its metadata with a majority, and runs the operation once more.
+ * that it has missed. Otherwise it could acknowledge writes to a table that was deleted or replaced meanwhile (I445).
+ * If the operation is refused only because this member does not know of something, such as a new table
+ * (`UnconfirmedRefusal`), the member synchronizes its metadata with a majority, and runs the operation once more.
  */
 export async function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
   const { node } = context;
@@ -85,8 +85,8 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
   /**
-   * The counters by which the node reports its most used keys. Each read or write of an item by its key is counted in
-   * them, unless it is part of a transaction.
+   * The counters by which the node reports its most used keys. `fetchItem` and `writeItem` count the item's key in
+   * them. Transactions, and the deletion of expired items, are not counted.
    */
   readonly hotKeys?: Pick<HotKeys, "saw"> | undefined;
   readonly caller: Caller;
@@ -129,8 +129,8 @@ export interface Context extends Home, Omit<Served, "access"> {
    */
   isConfirmed?: boolean;
   /**
-   * Whether a page of an eventually consistent table must fail if no read quorum can be reached. By default it is then
-   * read from a single owner. An export sets this, because one owner may lack acknowledged items.
+   * Whether a Query or Scan of an eventually consistent table must fail if no read quorum can be reached. By default it
+   * then reads from a single owner. An export sets this, because one owner may lack acknowledged items.
    */
   readonly needsQuorum?: boolean;
   /**

@@ -19,8 +19,8 @@ export class DueTables {
   readonly #context: Pick<Context, "node" | "catalog">;
   /**
    * For each table's bucket, a time before which none of the table's items on this node expires, so that it need not be
-   * searched until then. It is `UNKNOWN` (minus infinity) if it must be looked up again. A table without items that
-   * will expire has no entry.
+   * searched until then. It is `UNKNOWN` (minus infinity) if it must be looked up again. A table that was found to have
+   * no item with an expiry has no entry.
    */
   readonly #earliestMs = new Map<string, number>();
   readonly #watches: readonly (() => void)[];
@@ -47,9 +47,10 @@ export class DueTables {
     const { node, catalog } = this.#context;
     const nowMs = node.functions.earliestMs();
     const { rollbacks } = node.indexes.own;
-    // All tables are looked up again if the store has rolled back writes on a full disk, which can bring removed index
-    // entries back without a notification, or if the clock has jumped back. A search ignores expiry times more than
-    // five years in the past, so while the clock was far ahead, it may have skipped items that are due now.
+    // The earliest expiry of every table is forgotten in two cases. The store may have rolled back writes on a full
+    // disk, which can bring removed index entries back without a notification. Or the clock has jumped back: expiry
+    // times more than five years in the past are ignored, so while it was far ahead, items that are due now may have
+    // been skipped.
     if (rollbacks !== this.#rollbacks || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
     this.#rollbacks = rollbacks;

@@ -1,8 +1,8 @@
 /**
- * Deletes the expired items of tables in the background (I472). Every node runs this, even one that does not serve the
- * DynamoDB API. It searches only its own index, and only in tables that have something due (I577, I981). An item's
- * first live owner deletes it, and the other owners step in when it is overdue. It does no harm if two nodes delete the
- * same item.
+ * Deletes the expired items of DynamoDB tables in the background (I472). A node runs this even if it does not serve the
+ * DynamoDB API. It searches only its own index of expiry times, and only in tables that have an expired item (I577,
+ * I981). An item's first live owner deletes it, and the other owners step in when it is overdue. It does no harm if two
+ * nodes delete the same item.
  */
 import type { IndexQuery, ItemPage, RequestOptions } from "@kvorum/core";
 import { DynamoError } from "../../model/errors.js";
@@ -22,13 +22,13 @@ export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "c
 
 const LOOK_MS = 1_000;
 /**
- * How many expired items one search of a table returns. They are deleted concurrently, and further ones wait until the
- * other tables have had their turn.
+ * The most expired items that one search of a table returns. They are deleted concurrently, and the table's further
+ * ones wait until the other tables have had their turn.
  */
 const PAGE_ITEMS = 64;
 /**
- * The pause before the next page of expired items, if the last round has made no progress with deleting them. Without
- * it, failing deletes, as on full disks, would keep the members busy.
+ * The pause before the next page of expired items, if the last pass over the tables has made no progress with deleting
+ * them. Without it, failing deletes, as on full disks, would keep the members busy.
  */
 const STUCK_MS = 100;
 /**
@@ -43,16 +43,16 @@ export class Expirer {
   readonly #options: ExpirerOptions;
   readonly #due: DueTables;
   /**
-   * Where each unfinished search for expired items continues in the next round. The key is the kind of search (`first`
-   * for the items of which this node is the first live owner, or `others`) and the table's bucket.
+   * Where each unfinished search for expired items continues in the next pass over the tables. The key is the kind of
+   * search (`first` for the items of which this node is the first live owner, or `others`) and the table's bucket.
    */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
   /**
-   * Whether the last round has made progress: it deleted an item, or found that the item was already gone or no longer
-   * expired. A page of overdue items, which another owner should have deleted, counts only if it had no item that was
-   * gone or no longer expired, because that suggests that another member is deleting them too. After progress, the next
-   * page of expired items follows without a pause.
+   * Whether the last pass over the tables has made progress, so that the next page of expired items can follow without
+   * a pause. It has if it deleted an item, or found that one was already gone or no longer expired. Among overdue
+   * items, which another owner should have deleted, such a finding suggests that another member is deleting them too,
+   * so that page does not count.
    */
   #hasAdvanced = false;
   #isStopped = false;

@@ -1,7 +1,7 @@
 /**
- * Retries a request's calls inside the node (*holds* the request) during a failover or contention. An SDK uses up its
- * own retries within 0.2 s, which is before a dead member is noticed. So the API repeats the call itself, until the
- * request's deadline.
+ * Retries a request's calls inside the node (*holds* the request) during a failover or contention. Some SDKs use up
+ * their own retries within a fraction of a second, which is before a dead member is noticed. So the DynamoDB API
+ * repeats the call itself, until the request's deadline.
  */
 import { MEMORY_SHORT, type Failure, type FailureCode, type Outcome, type Reply } from "@kvorum/core";
 import { noSuchIndex, noSuchTable } from "../../model/errors.js";
@@ -74,7 +74,8 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
       // that the table was deleted. Its items' owners may learn that before this member does.
       if (failure.code === "kind-fixed" && failure.effect === "none") return reject(noSuchTable());
       mayHaveRun ||= failure.effect === "unknown";
-      // A lack of memory is not retried: another attempt would read the same large item again.
+      // If this node is short of memory, the call is not retried, because another attempt would need the same memory
+      // again.
       if (failure === MEMORY_SHORT.failure) return failed(failure);
       const waitMs = Math.max(failure.retryAfterMs ?? 0, pauseMs * Math.random());
       if (!PASSING.includes(failure.code) || clock.monotonicMs() + waitMs + pauseMs >= deadlineAtMs)
@@ -112,8 +113,8 @@ export function heldFor<T>(context: Calling, table: Table, index: Index | undefi
 
 /**
  * Runs one step of reading a page of a Query, a Scan or a SELECT, and if it succeeds, extends the request's deadline by
- * the time that it took. A page may end only at its limit of items or bytes, so one that is making progress must not
- * time out (I521).
+ * the time that it took. As at Amazon, a page is cut short only by its limit of items or bytes, and never by time. So a
+ * request that is making progress must not time out (I521).
  */
 export async function advancing<T>(context: Calling, part: () => Promise<T>): Promise<T> {
   const leftMs = context.deadlineAtMs - context.clock.monotonicMs();

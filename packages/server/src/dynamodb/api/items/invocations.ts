@@ -21,9 +21,11 @@ function invocationOf(context: Calling): bigint {
 /**
  * The idempotency key of one write of the request. It is derived from the SDK's invocation ID and the request's body,
  * so an SDK's retry gets the same one at any node, unless the SDK sends no such ID. `step` tells apart the writes of
- * one request that are of the same item. Call this once for each write, and reuse the result in the API's own retries.
- * If a test has fixed the SDK's invocation IDs, each result has a random part that marks a separate call, so a retry
- * with a new result could write again.
+ * one request that are of the same item.
+ *
+ * Call this once for each write, and reuse the result in the API's own retries. If a test has fixed the SDK's
+ * invocation ID, the result for a first attempt has a random part, so a second result would count as a separate call,
+ * and write again.
  */
 export function operationName(context: Calling, step: number): OperationName {
   const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;

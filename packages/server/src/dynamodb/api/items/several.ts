@@ -35,7 +35,7 @@ export function readingOf(context: Context, tables: readonly Table[], answerByte
  * Reads one of a request's several items, as soon as the node's memory budget for reads has room for it. Returns the
  * result of `keep`, which turns the stored JSON into what the response needs. Undefined if earlier items have already
  * filled the response.
- * @throws NodeFailure, also if there is no memory for the item
+ * @throws NodeFailure if the read fails, or if there is no memory for the item
  */
 export async function fetchInTurn<T extends Kept>(
   context: Context,

@@ -56,10 +56,10 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
   const earlierMs = earlierAttemptsMs(context);
-  // In an eventually consistent table, an increment's first attempt goes to the item's first live owner if possible. If
-  // the same request is sent twice, both copies then arrive at one owner, which can recognize the duplicate. Separate
-  // calls that have the same invocation ID, because a test has fixed the SDK's UUID generator, meet there too, and are
-  // told apart. At different owners they would be counted as one increment (I611).
+  // In an eventually consistent table, any owner can run a write. But an increment's first attempt goes to the item's
+  // first live owner if possible, so that requests with the same idempotency key meet there. That owner can then
+  // recognize a duplicate. It can also tell apart separate calls that share an invocation ID because a test has fixed
+  // it, which at different owners would be counted as one increment (I611).
   const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
     ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }

@@ -31,7 +31,7 @@ export interface Reason {
 }
 
 export interface Committed {
-  /** The consumed capacity of each step; undefined for a step that was not asked to report it. */
+  /** The consumed capacity of each write of the transaction; undefined for one that was not asked to report it. */
   readonly usages: readonly (Usage | undefined)[];
   /**
    * Whether an earlier call with the same `ClientRequestToken` had committed the transaction. The consumed capacity is
@@ -69,8 +69,8 @@ const INNOCENT: Reason = { Code: "None" };
 const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
 /**
  * The limit for the stored JSON of the items that one transaction reads, which bounds the memory that the read takes.
- * Amazon's limit is checked afterwards, and this one is far above it so as not to reject what Amazon accepts: an item's
- * JSON is larger than the size that Amazon counts, though usually by a third at most.
+ * Amazon's limit is checked afterwards. This one is far above it, because an item's JSON is larger than the size that
+ * Amazon counts, and transactions that Amazon accepts should pass.
  */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
 /**
@@ -160,11 +160,11 @@ export async function writeTogether(
     node.functions.transact(transaction, context.options("write"), reply),
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = await keptIn(answer);
-  // This request says that it is a first attempt, but another request with its invocation ID has run the transaction.
-  // If that was a first attempt too, they are separate calls of a test that has fixed the SDK's invocation IDs, and
-  // this one runs again under a random ID (I611). If it was a retry, this request may be its delayed first attempt, or
-  // a new call. It then fails if the transaction has committed and there is no `ClientRequestToken`, because a success
-  // would hide that a new call has written nothing.
+  // This handles tests that give all SDK calls the same invocation ID. The request is marked as a first attempt, but
+  // another request with its ID has already run the transaction. If that was a first attempt too, they are separate
+  // calls, so this one runs again under a random ID (I611). If that was a retry, this request is either its delayed
+  // first attempt or a new call. It then fails if the transaction has committed and there is no `ClientRequestToken`,
+  // because a success would hide that a new call has written nothing.
   if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
     if (kept.first !== undefined)
       return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
@@ -259,8 +259,9 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
 }
 
 /**
- * The size in bytes of the values in a write's condition and update, and of the names of the attributes that the update
- * writes. It counts toward the transaction's size limit, in addition to the write's item or key.
+ * The size in bytes of the literal values in a write's condition and update, and of the top-level names of the
+ * attributes to which the update writes those. It counts toward the transaction's size limit, in addition to the
+ * write's item or key.
  */
 function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {
   const operands = condition === undefined ? [] : operandsOf(condition);

@@ -190,9 +190,9 @@ function isTableGone(error: unknown): boolean {
 }
 
 /**
- * Waits for all reads or writes of a batch, and returns their outcomes. Throws if none has succeeded, or if one has
- * failed with anything but a `NodeFailure` (such as a missed quorum) or a deleted table, whose items can be reported as
- * unprocessed.
+ * Waits for all reads or writes of a batch, and returns their outcomes. Two kinds of failure are returned, so that the
+ * caller can report their items as unprocessed: a `NodeFailure`, such as a missed quorum, and a deleted table. This
+ * throws after any other error, and if no call has succeeded.
  */
 async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   const outcomes = await Promise.allSettled(calls);

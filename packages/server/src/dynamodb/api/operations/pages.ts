@@ -1,4 +1,4 @@
-/** Query and Scan. */
+/** DynamoDB's operations Query and Scan, each of which returns one page of items. */
 import { invalid, rewording } from "../../model/errors.js";
 import { readExpressions } from "../../model/expressions/read.js";
 import { consumedCapacity, isMetered } from "../../model/items/capacity.js";

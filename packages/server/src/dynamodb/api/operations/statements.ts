@@ -39,8 +39,8 @@ const ReturnConsumedCapacity = members.returnConsumedCapacity;
 const SINGLE = structure({
   ...GIVEN,
   ConsistentRead: boolean,
-  // The limit on the length of `NextToken` is four times Amazon's. The one that Kvorum issues holds up to 15 KB of
-  // keys, and JSON escapes and base64 can turn each of those bytes into eight.
+  // The limit on the length of `NextToken` is four times Amazon's. Kvorum's token holds the last item's table and index
+  // keys, which can have 15 KB, and JSON escapes and base64 can turn each of those bytes into eight.
   NextToken: text({ min: 1, max: 131_072 }),
   Limit: integer({ min: 1 }),
   ReturnConsumedCapacity,
@@ -151,16 +151,16 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
 }
 
 /**
- * Sorts an error from one PartiQL statement of a batch. If it concerns only that statement, as a failed condition does,
- * it is returned for the statement's own entry in the response. Otherwise it is thrown. A failure of the cluster thus
- * fails the whole batch, with an error after which the SDK retries. If the SDK sends an invocation ID, the writes that
- * have already run are recognized in that retry, and do not run twice.
+ * Decides whether an error from one PartiQL statement fails its whole batch. If it concerns only that statement, as a
+ * failed condition does, it is returned for the statement's own entry in the response. Otherwise it is thrown. A
+ * failure of the cluster thus fails the whole batch, with an error after which the SDK retries. If the SDK sends an
+ * invocation ID, the writes that have already run are recognized in that retry, and do not run twice.
  */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
   // A conflict with a running transaction is reported for this statement alone, if the statement surely had no effect.
-  // No SDK retries a batch that fails with such a conflict, and the application would conclude that no statement had
-  // run.
+  // If the whole batch failed with that error, no SDK would retry it, and the application would wrongly conclude that
+  // none of its statements had run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
   if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
@@ -181,8 +181,8 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     context,
     Statements,
     (given): (CheckedStatement & { readonly name: string }) | { readonly refusal: object } => {
-      // As at Amazon, a statement's error in the response has a `TableName` only if it arose after the statement was
-      // parsed, and its table and key were found.
+      // As at Amazon, a statement's error in the response has a `TableName` only if the statement has passed the first
+      // checks below: it was parsed, its table exists, it fits that table, and, if it is a SELECT, it names a key.
       let TableName: string | undefined;
       try {
         const statement = parseAlone(given);

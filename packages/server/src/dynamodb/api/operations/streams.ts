@@ -24,8 +24,8 @@ const RECORDS_BYTES_MAX = 1024 * 1024;
  */
 const CLOSING_MS = 5_000;
 /**
- * How far ahead of this node's clock the `Timestamp` of a GetShardIterator may be. Amazon accepts half a second, and
- * rejects five seconds.
+ * How far ahead of this node's clock the `Timestamp` of a GetShardIterator may be. Amazon's own limit lies between half
+ * a second, which it accepts, and five seconds, which it rejects.
  */
 const AHEAD_MS_MAX = 3_000;
 
@@ -171,10 +171,10 @@ async function placeOf(context: Context, stream: Found, number: string, isAfter:
   const foreign = invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
   if (position === undefined) throw foreign;
   if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
-  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. While it is
-  // empty, a sequence number from before then lies beyond its end. Page numbers start from the clock, so it is told
-  // from one that was never valid by being lower than any that a shard begun within the last day could have. A reader
-  // that brings it must get `TrimmedDataAccessException`, because it may have missed later records.
+  // A shard that gets no writes for a day expires entirely. While it is then empty, `end` is the stream's start, so a
+  // once valid sequence number lies beyond it. Such a number is recognized by its age, because page numbers are derived
+  // from the clock: it is below the first page of any shard begun within the last day. Its reader must get
+  // `TrimmedDataAccessException`, because it may have missed later records.
   const isOld = position.page < firstPageAt(horizonMs(context));
   if (position.page > end.page) throw isOld && end === stream.start ? trimmed() : foreign;
   const { records, next } = await read(context, stream, position, 1);
