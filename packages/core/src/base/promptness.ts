@@ -230,11 +230,13 @@ export class Promptness {
    * *silent* (as having responded to no ping for a long time).
    *
    * But if the peer's pings have been timing out, its request may have been delayed for just as long, and proves
-   * little. The peer then gets only one brief chance to respond to a new ping before it counts as silent again.
+   * little. The peer then gets only one brief chance to respond to a new ping before it counts as silent again,
+   * however many of its requests arrive.
    */
   heardFrom(): void {
-    if (!this.isSilent || this.#last.delayMs < SILENT_MS / 2) return this.endSilence();
+    if (this.#last.delayMs < SILENT_MS / 2) return this.endSilence();
     if (this.#hadLastChance) return;
+    if (!this.isSilent) return this.endSilence();
     this.#hadLastChance = true;
     this.#unansweredMs = SILENT_MS - LAST_CHANCE_MS;
     this.#send(this.clock.monotonicMs(), true);
@@ -311,7 +313,7 @@ export class Promptness {
    * ignored.
    */
   forget(): void {
-    this.isLate = this.isFoundSlow = this.#saysSlow = this.#wantsPing = this.#isDoubted = false;
+    this.isLate = this.isFoundSlow = this.#saysSlow = this.#wantsPing = this.#isDoubted = this.#hadLastChance = false;
     this.#ping = this.#unansweredMs = undefined;
     this.#timedId = this.#lateMs = 0;
     this.#pingedAtMs = this.#answeredAtMs = this.#last.atMs = -Infinity;

@@ -81,6 +81,23 @@ test("a peer that hangs is late within 120 ms, slow within 350, and silent only 
   expect(first.promptness.isSilent).toBe(true);
 });
 
+test("a silent peer's delayed requests give it one brief chance, however many they are", () => {
+  const { timeline, first, load } = watching(4);
+  load(1_000);
+  first.delayMs = () => 60_000;
+  // Each ping times out.
+  first.promptness.line.ping = (done) => {
+    timeline.after(700, () => done(undefined));
+    return true;
+  };
+  load(3_000);
+  expect(first.promptness.isSilent).toBe(true);
+  for (let requests = 0; requests < 3; requests++) first.promptness.heardFrom();
+  expect(first.promptness.isSilent).toBe(false);
+  load(250);
+  expect(first.promptness.isSilent).toBe(true);
+});
+
 test("a peer that limps stays slow between its pauses, and is never silent", () => {
   const { timeline, first, load } = watching(3);
   first.delayMs = () => Math.max(1, 500 - (timeline.nowMs % 600));
