@@ -198,7 +198,12 @@ export class HttpClient {
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
       },
     });
-    return outgoing.setTimeout(silenceMs, () => outgoing.destroy(new Error(`silent for ${silenceMs / 1000} seconds`)));
+    return outgoing.setTimeout(silenceMs, () => {
+      const error: NodeJS.ErrnoException = new Error(`silent for ${silenceMs / 1000} seconds`);
+      // This code tells callers that the request was not sent, and so may go to another node.
+      if (outgoing.socket?.connecting === true) error.code = "ECONNTIMEOUT";
+      outgoing.destroy(error);
+    });
   }
 
   #failure(outgoing: ClientRequest, error: NodeJS.ErrnoException): ConnectionError {
