@@ -51,9 +51,10 @@ export function s3SettingsOf(env: Readonly<Record<string, string | undefined>>):
     accessKeyId && secretAccessKey
       ? { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
       : undefined;
-  const endpoint = env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || undefined;
+  const variable = env["AWS_ENDPOINT_URL_S3"] ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL";
+  const endpoint = env[variable] || undefined;
   if (endpoint !== undefined && !(URL.canParse(endpoint) && /^https?:/i.test(endpoint))) {
-    throw new ConfigError(`AWS_ENDPOINT_URL is ${JSON.stringify(endpoint)}: a URL such as https://minio.example:9000`);
+    throw new ConfigError(`${variable} is ${JSON.stringify(endpoint)}: a URL such as https://minio.example:9000`);
   }
   return {
     keys,

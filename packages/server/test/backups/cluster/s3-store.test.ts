@@ -207,6 +207,7 @@ it("says what is wrong with an address or a variable", async () => {
   await expect(opened("s3://bucket/../x")).rejects.toThrow("leads out of its bucket");
   await expect(opened("gs://bucket")).rejects.toThrow("neither a directory nor an address such as s3://");
   await expect(opened("s3://bucket", { AWS_ENDPOINT_URL: "minio:9000" })).rejects.toThrow("a URL such as");
+  await expect(opened("s3://bucket", { AWS_ENDPOINT_URL_S3: "minio:9000" })).rejects.toThrow("AWS_ENDPOINT_URL_S3 is");
   await expect(opened("s3://bucket", { AWS_CA_BUNDLE: join(folder, "no") })).rejects.toThrow("AWS_CA_BUNDLE is");
   await expect(storeWith({}).list("")).rejects.toThrow("set AWS_ACCESS_KEY_ID");
 });
