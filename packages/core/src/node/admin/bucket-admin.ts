@@ -103,13 +103,6 @@ export class BucketAdmin {
     return has.value ? exists(bucket) : undefined;
   }
 
-  /**
-   * Returns why the secondary indexes in this change of a bucket's settings are not allowed, if they are not.
-   *
-   * A *local* index is searched among the items of one key, like a local secondary index in DynamoDB. It therefore
-   * requires an ordered bucket, where a key has many items. Checking that when the index is set is enough, because a
-   * bucket stays ordered until it is deleted.
-   */
   #schemaRefusal(bucket: string, { schema }: BucketChange): Outcome<never> | undefined {
     if (!schema) return undefined;
     const { facts, membership, buckets } = this.#options;
@@ -127,6 +120,13 @@ export class BucketAdmin {
     return problem === undefined ? undefined : fail("bad-parameter", abridged(`the schema is refused: ${problem}`));
   }
 
+  /**
+   * Returns why the secondary indexes in this change of a bucket's settings are not allowed, if they are not.
+   *
+   * A *local* index is searched among the items of one key, like a local secondary index in DynamoDB. It therefore
+   * requires an ordered bucket, where a key has many items. Checking that when the index is set is enough, because a
+   * bucket stays ordered until it is deleted.
+   */
   #indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Outcome<never> | undefined {
     const { buckets } = this.#options;
     const named = Object.entries(indexes ?? {});
