@@ -7,9 +7,10 @@ import type { Clock } from "../../ports/clock.js";
 /**
  * The measured duration of the disk's last operation is halved after each interval of this length. Nodes compare these
  * measurements to find a member with a slow disk. A disk that has recovered may get no further operations, so its old
- * measurement must fade, or another node's slow disk would not stand out against it.
+ * measurement must fade, or another node's slow disk would not stand out against it. It fades fast enough for that
+ * other node to be judged slow within two seconds (I1450).
  */
-const HALF_LIFE_MS = 500;
+const HALF_LIFE_MS = 300;
 
 export class DiskTimer {
   #begunAtMs: number | undefined;
