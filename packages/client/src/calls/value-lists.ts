@@ -100,8 +100,8 @@ export async function* resultsOf<
   let count = 0;
   const unreadable = new UnreadableItems(options);
   const pages = pagesOf(list.place, options, list.ask, startOf(list.name, options.cursor), () => count);
-  // In this loop, await a result only if it really is a promise, because each `await` adds about a tenth to the cost of
-  // an item.
+  // In this loop, await a result only if it really is a promise, because an `await` for each item slows down long
+  // lists.
   for await (const page of pages) {
     for (const item of page) {
       options.signal?.throwIfAborted();
@@ -131,7 +131,7 @@ export function entriesOf<Found extends object>(
 ): AsyncGenerator<Listed<Found> & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
   const { prefix = "" } = options;
-  // Reject an overlong prefix here, because a member would close the connection on such a large message.
+  // Reject an overlong prefix here, because it could make the message so large that a member closes the connection.
   if (prefix.length > sharedLimits.orderedKeyBytesMax)
     throw new ValidationError(
       "bad-parameter",
@@ -172,7 +172,7 @@ export function rangeList(
   const { prefix = "", start, end, reverse = false } = options;
   const r = consistent ? undefined : options.r;
   // Reject bounds that are not valid sort keys here, and do not leave that to the node. Encoding a bound as UTF-8 would
-  // silently change a lone surrogate, and an overlong bound would not fit into a message.
+  // silently change a lone surrogate, and an overlong bound might not fit into a message.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return {

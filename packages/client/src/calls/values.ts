@@ -151,8 +151,8 @@ export function refuseValue(cause: unknown, advice = ""): never {
 
 /**
  * Checks that a codec's `encode` has returned bytes, and copies them, because the codec may reuse its buffer while the
- * write still needs them. A codec in plain JavaScript may return anything. Without the check, a string would be stored
- * as zeros, undefined would delete the key, and an ArrayBuffer would crash an embedded node.
+ * write still needs them. The check is needed because a codec in plain JavaScript may return anything, such as a string
+ * or undefined.
  */
 function copiedBytes(given: unknown): Uint8Array {
   if (isBytes(given)) return copyOf(given);
@@ -172,7 +172,7 @@ function isByteList(given: unknown): given is ArrayLike<number> {
 
 /**
  * Decodes one version with the codec.
- * @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec
+ * @throws ValidationError `bad-value` if the codec fails. To see the stored bytes, read the bucket with the codec
  * `bytes()`.
  */
 export function decoded<T>(

@@ -52,15 +52,15 @@ export type Change<Found> =
 type Unreadable = { readonly type: "unreadable"; readonly error: unknown } & ItemKey;
 
 /**
- * The longest cursor that the client sends. Even the largest cluster gives shorter ones, and a member would close the
- * connection on a much longer text.
+ * The longest cursor that the client accepts as the option of a watch. A much longer text would make the request so
+ * large that a member closes the connection.
  */
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
 /**
  * How long a running watch retries after a `forbidden` error, in case the program's token function returns a new grant
- * that allows the watch again. After this time it throws, because a watch has no event by which it could report an
- * error and continue. It throws at once if there is no token function, or if its first request is forbidden.
+ * that allows the watch again. After this time it throws, because otherwise the program would never learn that it gets
+ * no more changes. It throws without retrying if there is no token function, or if its first request is forbidden.
  */
 const FORBIDDEN_MAX_MS = 60_000;
 /**

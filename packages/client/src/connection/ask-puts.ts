@@ -3,7 +3,7 @@ import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
 import type { ClientSession } from "./client-session.js";
 import type { CallOptions } from "../port/request-options.js";
 
-/** The largest value that is sent in a batch, one message with many puts. Larger values gain nothing from batching. */
+/** The largest value that is sent in a batch, one message with many puts. Larger values gain little from batching. */
 export const VALUE_BYTES_MAX = 16 * 1024;
 /** Once a batch of puts has reached this size, no further value is added to it. */
 export const BATCH_BYTES_MAX = 256 * 1024;
@@ -11,8 +11,8 @@ export const BATCH_BYTES_MAX = 256 * 1024;
 /**
  * Sends a batch of puts in one message, preferably to an owner of `partition`. The response says of each value whether
  * it was `stored`, was not written and must be sent as a single put (`alone`), or may have been written (`unknown`). A
- * batch that may have arrived is never sent again as a whole, because a member cannot tell a repeated batch from a new
- * one.
+ * batch that may have been written is never sent again as a whole. Its message cannot be marked as a retry, so a member
+ * would not look for the earlier attempt.
  */
 export function askPuts(
   session: ClientSession,

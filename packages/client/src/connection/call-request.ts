@@ -19,8 +19,9 @@ export interface CallRequest<T> {
   /**
    * Whether the request should go to the first available owner in the partition's preference list, however busy that
    * owner is. That owner is usually the partition's proposer, to which the others would forward the request. For
-   * example, writes of strongly consistent keys set this, and so do the reads that begin an update. Transactions and
-   * watches set it to keep going to one member. It has no effect if the client connects to URLs.
+   * example, writes of documents and of strongly consistent keys set this, and so do the reads that begin their
+   * updates. Transactions and watches set it to keep going to one member. It has no effect if the client connects to
+   * URLs.
    */
   readonly isForProposer?: boolean;
   /**

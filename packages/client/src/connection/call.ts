@@ -1,6 +1,7 @@
 /**
- * One request of a client, across all its attempts. It is sent to one member after another, until one responds, the
- * deadline passes, or sending it again might apply a write twice.
+ * One request of a client, across all its attempts. It is sent to one member after another, until one responds with a
+ * result or with an error that does not concern only that member. The call also ends when no member is left, the
+ * deadline passes, or sending the request again might apply a write twice.
  */
 import {
   isGrant,
@@ -27,7 +28,7 @@ export interface Dispatcher extends TokenSource {
   nowMs(): number;
   next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
   after(delayMs: number, run: () => void): () => void;
-  /** Starts a new call, which is not sent to any member in `tried`. */
+  /** Starts a new call that skips the members in `tried`. A hedged read uses this for its second attempt. */
   start<T>(asked: Asked<T>, settle: Settle<T>, tried: readonly Member[]): Call<T>;
   /**
    * Reports that a call begins. Returns false if it is a write that must wait, because earlier writes of its key are
@@ -36,8 +37,9 @@ export interface Dispatcher extends TokenSource {
    */
   begun(call: Call<unknown>): boolean;
   /**
-   * Reports that `member` has been given the request to send. If it is a write, the key's further writes then go to the
-   * same member while it is in flight, because at another member they could become its siblings.
+   * Reports that `member` has been given the request to send. If it is a plain put or delete (it has a `writtenKey`),
+   * the key's further writes then prefer the same member while it is in flight, because at another member they could
+   * become its siblings.
    */
   taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
@@ -78,9 +80,10 @@ export class Call<T> implements Waiter {
    */
   #mayHaveArrived = false;
   /**
-   * Whether this is a change of a bucket that was repeated at its member after `send-again`. That member may make the
-   * change at any time until the deadline. If the call succeeded elsewhere before then, the member could still undo the
-   * program's next change, so the call waits for its response or for the deadline (I1141).
+   * Whether this request changes or deletes a bucket, and the client has repeated it at its member to confirm that it
+   * is still waiting (`send-again`). That member may now make the change at any time until the deadline. If the call
+   * succeeded elsewhere before then, the member could still undo the program's next change, so the call waits for its
+   * response or for the deadline (I1141).
    */
   #isBoundToMember = false;
   /**
@@ -168,10 +171,10 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * Whether this is the read that begins an update. It may queue behind other updates of the key, at the owner that
-   * will do the write, so a short delay is normal. A late response alone therefore does not make the client send it to
-   * a second member too (hedge it). The owner must have been judged slow, because only then do the writes move to
-   * another owner. If the program has set a fixed delay for hedging (`hedgeMs`), that applies instead.
+   * Whether this is the read that begins an update of a document or a strongly consistent key. It may queue behind
+   * other updates of the key, at the owner that will do the write, so a short delay is normal. A late response alone
+   * therefore does not make the client send it to a second member too (hedge it). The owner must have been judged slow,
+   * because only then do the writes move to another owner.
    */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;

@@ -46,6 +46,7 @@ const LISTS: ReadonlySet<Message["kind"]> = new Set(["client-list", "client-entr
 export interface ClientOptions {
   /**
    * The client's name. It is sent to the members in the handshake, and stored with each version that the client writes.
+   * If the client has a grant, the members store the name of the grant's user instead.
    */
   readonly name?: string | undefined;
   /** The client's access token or grant, if the cluster requires one. */
@@ -77,8 +78,8 @@ const SWEEP_INTERVAL_MS = 50;
 const WATCHING_SWEEP_INTERVAL_MS = 500;
 const RING_MAX_AGE_MS = 5_000;
 /**
- * The shortest time between two background refreshes of the ring. A failed call makes the client refresh the ring
- * early, and this limits those requests when many calls fail.
+ * After a failed call, the client refreshes the ring early, but only if its last request for the ring is at least this
+ * old. That limits those requests when many calls fail.
  */
 const RING_MIN_AGE_MS = 100;
 /**
@@ -89,7 +90,7 @@ const RING_TIMEOUT_MS = 1_000;
 
 /**
  * If the client connects to a URL, its default timeout is extended by this many network round trips, up to a total of
- * `TIMEOUT_GROWN_MAX_MS`. That is enough to reconnect, and to read and write a large value.
+ * `TIMEOUT_GROWN_MAX_MS`. That is meant to leave time to reconnect, and to read and write a large value.
  */
 const TIMEOUT_ROUND_TRIPS = 40;
 const TIMEOUT_GROWN_MAX_MS = 60_000;
@@ -116,7 +117,8 @@ export class ClientSession implements Dispatcher {
   readonly #clock: Clock;
   readonly #router: Router;
   /**
-   * The client's name, which is stored with each version that it writes. It is undefined if the program gave no name.
+   * The client's name, which its writes carry so that it is stored with their versions. It is undefined if the program
+   * gave no name. If the client has a grant, the members store the name of the grant's user instead.
    */
   readonly writer: string | undefined;
   readonly tokens: Tokens;
@@ -235,7 +237,7 @@ export class ClientSession implements Dispatcher {
     });
   }
 
-  /** Closes all connections at once, without waiting for responses. Pending calls reject with a {@link ClosedError}. */
+  /** Closes all connections at once. Calls that are still waiting for a response reject with a {@link ClosedError}. */
   async close(): Promise<void> {
     this.#end.abort();
     for (const stop of this.#stopListening) stop();
@@ -382,8 +384,8 @@ export class ClientSession implements Dispatcher {
     this.#ringAskedMs = this.nowMs();
     const answered = (ring: RingCache): void => {
       this.#askingRing = false;
-      // Replace the ring even if its version is the same. The version covers the owners of partitions, but not the
-      // addresses of members, which may have changed.
+      // Replace the ring even if its version is the same. The version only identifies the log of membership events. The
+      // members' addresses can change without it, and so can a partition's owners while the partition moves.
       this.#router.ring = ring;
       resolve();
     };

@@ -19,7 +19,7 @@ export class FailedAttempts {
   #disbelief: string | undefined;
   /** The reason that a member gave for rejecting this client's TLS certificate. */
   #distrust: string | undefined;
-  /** Whether a member of another cluster has rejected the connection. */
+  /** Whether a connection was refused because it has led to a member of another cluster. */
   #metOther = false;
   /** Whether a member of the client's own cluster has responded with an error. */
   #metOwn = false;
@@ -94,7 +94,8 @@ export class FailedAttempts {
   }
 
   #whyUnauthorized({ current = "", isRenewable, user, otherUser }: Tokens): string {
-    // Use the member's own explanation for a rejected certificate or grant. Members give none for an ordinary token.
+    // Use the member's own explanation for a rejected certificate or grant. For an ordinary token, members only say
+    // that a valid one is needed.
     const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
     const signedOut = otherUser === undefined ? SIGNED_OUT : otherUserText(user, otherUser);
     return why ?? (isRenewable && current === "" ? signedOut : refusalTexts.unauthorized);

@@ -63,10 +63,10 @@ export class LineTimes {
   }
 
   /**
-   * Whether a ping may be stuck behind one large request or response, on a connection with noticeable latency. A late
-   * ping is then not held against the member. `isInFrame` means that a response has arrived in part. {@link isBusy} is
-   * not used for this, because it stays true for seconds after many small values, and so would hide a member that
-   * hangs.
+   * Whether a ping may be stuck behind one large request or response, on a connection with noticeable latency. If so,
+   * and {@link isBusy} is true too, a late ping is not held against the member. `isBusy` alone would hide a member that
+   * hangs, because it stays true for seconds after many small values. `isInFrame` means that a response has arrived in
+   * part.
    */
   mayDelayPing(isInFrame: boolean): boolean {
     return this.roundTripMs > 0 && (isInFrame || this.#largeEndBytes > this.#confirmedBytes);

@@ -60,8 +60,8 @@ export interface ClientPeer {
 }
 
 /**
- * A pending request, as its connection sees it. It receives the outcome: exactly one of `answered`, `lost`, `expired`
- * and `resume` is called, once. Times are on the monotonic clock.
+ * A pending request, as its connection sees it. Each time that a connection takes the request, it reports one outcome,
+ * by calling `answered`, `lost`, `expired` or `resume`. Times are on the monotonic clock.
  */
 export interface Waiter {
   readonly sentMs: number;
@@ -75,8 +75,8 @@ export interface Waiter {
    */
   readonly isImpatient: boolean;
   /**
-   * Whether the request is a long poll of a watch or a subscription. Such a request only waits for changes, so it can
-   * be moved to another connection at any time.
+   * Whether the request is a long poll of a watch or a subscription. Such a request may wait long for changes, and is
+   * safe to repeat. So if its connection is replaced, it is sent again on the new one instead of being waited for.
    */
   readonly isWatch: boolean;
   /**
@@ -85,9 +85,10 @@ export interface Waiter {
    */
   readonly isHedged: boolean;
   /**
-   * Whether the request should wait briefly for the member's response to a ping before it is sent. The wait is skipped
-   * in some cases, such as after a recent ping, or if the client knows no other member. This is for requests that are
-   * not also sent to a second member after a delay (hedged), and so would be stuck at a member that has become slow.
+   * Whether the request should wait briefly for the member's response to a ping before it is sent. This is for requests
+   * that would be stuck at a member that has become slow, because they are not readily sent to a second one too:
+   * writes, for example, but not long polls. The wait is skipped in some cases, such as after a recent ping, or if the
+   * client knows no other member.
    */
   readonly needsCheck: boolean;
   /**

@@ -70,8 +70,8 @@ export class Member {
    */
   troubledMs = 0;
   /**
-   * When the router last chose this member, as a sequence number of its choices. Of equally loaded members, the router
-   * takes the one that it chose longest ago.
+   * When `Router.choose` last picked this member by comparing loads, as a sequence number of those choices. Of equally
+   * loaded members, it takes the one that it picked longest ago.
    */
   lastTurn = 0;
   /**
@@ -216,8 +216,8 @@ export class Member {
   }
 
   /**
-   * False during the backoff after a connection has failed. The router then prefers other members. If a request is sent
-   * to this member anyway, it reconnects immediately over TCP, whereas for a URL it returns `closed` without trying.
+   * False during the backoff after a connection has failed. The router then prefers other members. If {@link request}
+   * is called anyway, it reconnects immediately over TCP, whereas for a URL it returns `closed` without trying.
    */
   get healthy(): boolean {
     if (this.#avoidUntilMs === 0) return true;

@@ -347,8 +347,9 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Changes a bucket's settings. An attempt that was delayed cannot undo a later change: a member drops it once its
-   * timeout has passed (I1140), and until then the request goes to no other member (I1141).
+   * Changes a bucket's settings. An attempt that was delayed cannot undo a later change. A member runs it only after
+   * the client has confirmed that it is still waiting, and only until its timeout (I1140). After confirming, the client
+   * asks no other member until that one has responded or the timeout has passed (I1141).
    */
   async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketEditProblem(change);
@@ -404,7 +405,7 @@ export class RawClient implements Transport {
     await this.session.warmUp();
   }
 
-  /** Closes all connections at once, without waiting for responses. Pending calls reject with a ClosedError. */
+  /** Closes all connections at once. Calls that are still waiting for a response reject with a ClosedError. */
   async close(): Promise<void> {
     return this.session.close();
   }

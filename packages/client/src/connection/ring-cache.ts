@@ -11,7 +11,8 @@ export class RingCache {
   readonly partitions: number;
   /**
    * The addresses of all members, including those that own no partition: every member accepts any request, and forwards
-   * it if necessary. Members whose address is not known yet are missing.
+   * it if necessary. Members whose address is not known yet are missing. A client that connects to a URL gets no
+   * addresses.
    */
   readonly members: readonly Address[];
   /** The maximum size of a value in this cluster, in bytes. */

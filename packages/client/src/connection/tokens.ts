@@ -43,11 +43,15 @@ export class Tokens {
    * token has expired. A watch then asks for a new token without a pause, even if it has renewed its token before.
    */
   isProven = false;
-  /** The error of the token function, if it has failed since it last returned a token. */
+  /**
+   * The error of the token function, if it has failed while the client had no token. It is cleared when the client gets
+   * one.
+   */
   failure: Error | undefined;
   /**
-   * If the token function has last returned a grant for a user other than `user`: that other user. A client belongs to
-   * one user, so the grant is not used, and the client acts as if it were signed out (I1285).
+   * If the client has needed a token, and the token function has returned a grant for a user other than `user`: that
+   * other user. A client belongs to one user, so the grant is not used, and the client acts as if it were signed out
+   * (I1285).
    */
   otherUser: string | undefined;
   /**

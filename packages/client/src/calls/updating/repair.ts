@@ -23,8 +23,8 @@ export function uncheckedAfter<T>(refusal: unknown, codec: Codec<T>): Codec<T> {
 
 /**
  * Runs an update's `change` function on a stored value that the schema has rejected with `refusal`, and returns the
- * bytes to write. If the value is not even JSON, or the function throws, this rejects with `refusal`, extended by that
- * cause.
+ * bytes to write. If the value cannot be decoded even without the schema, this rejects with `refusal` and adds advice
+ * to its message. If the function throws, it also rejects with `refusal`, and adds the function's error to the message.
  */
 export async function repaired<T>(
   codec: Codec<T>,
@@ -77,9 +77,9 @@ function assign([owner, name, value]: Field): void {
 }
 
 /**
- * Lists the fields of the old value `stored` that the schema has dropped or converted in the new value `result`,
- * although the update's function has not changed them in what it `returned`. Each comes with its stored value, so that
- * it can be put back.
+ * Lists the fields of the old value `stored` that are missing or different in `result`, the new value as the schema has
+ * encoded it, although the update's function has not given them a new value in what it `returned`. Each comes with its
+ * stored value, so that it can be put back.
  */
 function lostIn(result: unknown, returned: unknown, stored: unknown): Field[] {
   // The function may have reordered the list, so the stored elements cannot be matched by index. Compare with the

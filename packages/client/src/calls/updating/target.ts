@@ -1,7 +1,6 @@
 /**
  * The interfaces between the per-key queue of updates (update-line.ts) and the three kinds of keys that use it: plain
- * eventually consistent keys, strongly consistent keys, and documents. A *round* is one read of a key, followed by the
- * queued updates' functions, and one write of their combined result.
+ * eventually consistent keys, strongly consistent keys, and documents.
  */
 import type { PutOptions } from "../../options/buckets.js";
 import type { Codec } from "../../values/codecs/codec.js";
@@ -96,9 +95,9 @@ export interface Requests {
   readonly initial?: Initial | undefined;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /**
-   * Called after a member has rejected the update's read or write as invalid. Returns true if the next attempt will
-   * send it in a different way, so that the updates should be retried instead of failing. For example, a strongly
-   * consistent update that has used a transaction to hold off other writers falls back to an ordinary read and put.
+   * Called after the update's read or write was rejected as invalid. Returns true if the next attempt will send it in a
+   * different way, so that the updates should be retried instead of failing. For example, a strongly consistent update
+   * that has used a transaction to hold off other writers falls back to an ordinary read and put.
    */
   yields?(): boolean;
   /**
@@ -128,8 +127,8 @@ export interface Base {
   readonly admits?: ((update: Caller, isFirst: boolean) => boolean) | undefined;
   /**
    * Writes the result of the updates.
-   * @throws ConditionFailedError if the write is conditional, as for a document or a strongly consistent key, and the
-   * key has changed since it was read. Then nothing was written.
+   * @throws ConditionFailedError if the write is conditional, as for a strongly consistent key and normally for a
+   * document, and the key has changed since it was read. Then nothing was written.
    */
   write(held: Changed, options: Writing, deadline: Deadline): Promise<Committed>;
 }

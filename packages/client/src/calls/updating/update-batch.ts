@@ -65,8 +65,8 @@ export class UpdateBatch {
   /**
    * Writes the batch's final value, and resolves or rejects each of its updates. Returns undefined if the batch is
    * empty.
-   * @throws ConditionFailedError if the write is conditional, as for a document or a strongly consistent key, and the
-   * key has changed since it was read.
+   * @throws ConditionFailedError if the write is conditional, as for a strongly consistent key and normally for a
+   * document, and the key has changed since it was read.
    */
   async write(): Promise<Committed | undefined> {
     const { base, isImmediate } = this;

@@ -2,8 +2,9 @@
  * The per-key queue of updates in a client. If concurrent updates of a key ran independently, they would conflict with
  * each other. So the queued updates share a *round*: one read, their functions one after the other, and one write.
  *
- * For strongly consistent keys and documents, the write is conditional on the key being unchanged since the read.
- * Updates from different clients are queued by the member that serves their reads (core's key-lines.ts).
+ * For strongly consistent keys, and normally for documents, the write is conditional on the key being unchanged since
+ * the read. If such updates from different clients compete, the member that serves their reads queues them (core's
+ * key-lines.ts).
  */
 import { equalBytes } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
@@ -36,8 +37,8 @@ export class UpdateLines {
    */
   async #run(name: string, line: Line): Promise<void> {
     /**
-     * How many of the next updates get a read and a write of their own. It is set after a combined write was rejected
-     * as invalid, in order to find out which update caused that.
+     * How many of the next updates get a read and a write of their own. It is set after a request that several updates
+     * shared was rejected as invalid, in order to find out which update caused that.
      */
     let alone = 0;
     for (let first = line[0]; first !== undefined; first = line[0]) {

@@ -148,8 +148,9 @@ export class Update<T, Result = unknown> {
   }
 
   /**
-   * Fails the update because it has timed out or was aborted, or because its client was closed. It corrects the error's
-   * `effect`, because only the update knows whether its write is in flight.
+   * Fails the update because it has timed out or was aborted, or because its client was closed. Unless the error is the
+   * program's own abort reason, this corrects its `effect`, because only the update knows whether its write is in
+   * flight.
    */
   #giveUp(reason: unknown): void {
     if (reason instanceof KvorumError && reason !== this.deadline.ends.signal?.reason) {
