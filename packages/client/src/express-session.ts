@@ -72,9 +72,9 @@ export class KvorumStore extends session.Store {
   }
 
   /**
-   * Stores the session's cookie and expiry, and leaves its other data unchanged. express-session calls this at the end
-   * of a request that has changed nothing, or only `cookie.maxAge`. A session that has expired or was destroyed is not
-   * written again.
+   * Stores the session's cookie and expiry, and leaves its other data unchanged. With `resave: false`, express-session
+   * calls this at the end of a request that has changed nothing, or only `cookie.maxAge`. A session that has expired or
+   * was destroyed is not written again.
    */
   override touch(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
@@ -152,8 +152,8 @@ function storedOf(data: SessionData): Stored {
 function sessionIn(stored: Stored | undefined): SessionData | undefined {
   if (stored === undefined) return undefined;
   const data = JSON.parse(strictText.decode(stored.value)) as SessionData;
-  // The key's expiry is the one that counts. The stored cookie can have an earlier one, because a slow request saves
-  // the cookie that it has loaded, while other requests may have extended the key's expiry since.
+  // If the key expires later than the stored cookie says, the key's expiry counts. That happens because a slow request
+  // saves the cookie that it has loaded, while other requests may have extended the key's expiry since.
   if (stored.expires !== undefined && stored.expires > (expiryOf(data) ?? Infinity))
     Object.assign(data.cookie, { expires: new Date(stored.expires).toISOString() });
   return hasExpired(data) ? undefined : data;

@@ -9,7 +9,7 @@ export const PIECE_BYTES = 64 * 1024;
  * a WebSocket whose buffer is full. Further frames wait in the connection's queue, which has a limit of its own.
  */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
-/** How often a full WebSocket buffer is polled, because there is no event for when it has drained. */
+/** How often a full WebSocket buffer is polled, in milliseconds, because there is no event for when it has drained. */
 const DRAIN_LOOK_MS = 10;
 
 /**

@@ -27,8 +27,8 @@ export class Draft<T> {
   device: EditorDevice | undefined;
   /**
    * The newest stored state of the document that could be decoded. The state that the user's unsaved changes start from
-   * (`base`) is older than this one until those changes have been merged into it. That may be impossible, or have to
-   * wait for the response to a save.
+   * (`base`) may be older than this one, until those changes have been merged into it. That may be impossible, or have
+   * to wait for the response to a save.
    */
   latest: Latest<T> | undefined;
   /**

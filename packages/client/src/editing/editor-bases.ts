@@ -27,7 +27,10 @@ import { shownBy, type View } from "../kinds/documents/view.js";
  * earlier write.
  */
 export interface Branch {
-  /** The stored JSON of the document. Undefined if the document is missing. */
+  /**
+   * The document's JSON, as it was written or as a read shows it after merging the siblings. Undefined if the document
+   * is missing.
+   */
   readonly bytes: Uint8Array | undefined;
   readonly context: string;
   /**
@@ -37,8 +40,8 @@ export interface Branch {
    */
   readonly read: ReadResult;
   /**
-   * Set if the schema rejects the value that merging the siblings of `read` gives. The user then sees just one of those
-   * siblings, and this field holds that sibling.
+   * Set if the schema rejects the value that merging the siblings of `read` gives, but accepts one of those siblings.
+   * The user then sees just that sibling, and this field holds it.
    */
   readonly alone?: View | undefined;
   /**
@@ -236,7 +239,8 @@ export class EditorBases<T> {
   /**
    * Call it when the stored state that the editor continues from changes, from `before` to the second argument. Fields
    * that other writers have overwritten in between no longer count as entered by this user, so a later conflict in them
-   * is not taken for this user's.
+   * is not taken for this user's. A list or a text of several lines still counts, because it may still contain the
+   * user's change.
    */
   moved(before: Base | undefined, { shown }: Base): void {
     if (before?.shown && shown && !equalBytes(before.shown, shown))
@@ -246,8 +250,8 @@ export class EditorBases<T> {
   /**
    * Applies the user's unsaved changes (from the stored state `base` to `value`) to the newer stored state `onto`, and
    * returns the merged value, and the state that the changes start from afterwards. Where a change conflicts with
-   * `onto`, the user's value stays, and the path is noted in that state's `sides`. The change at that path is later
-   * saved as an edit of the older state, so that the cluster records the conflict.
+   * `onto`, the user's value stays, and the path is noted in the returned state's `sides`. The change at that path is
+   * later saved as an edit of the older stored value, so that the cluster records the conflict.
    *
    * It rejects if the schema rejects a value, or if a conflict is about the order of a list. It rejects for any
    * conflict if the document was missing in `base`, or if the schema's migrations or defaults change either stored
@@ -369,9 +373,9 @@ function branchAt({ sides, branch }: Base, path: string): Branch {
 /**
  * The conflicts of a stored state that an editor's next save could resolve by accident, by overwriting the other
  * writer's value. If one of the values is the user's own, the editor saves changes at that path separately (see
- * {@link Side}). Two kinds are left out, because an ordinary write does not resolve them anyway: a conflict with a
- * delete of the whole document, and one about the order of a list. If the schema rejects the merged value, so that only
- * one sibling is shown (`view.only`), the whole document counts as one conflict.
+ * {@link Side}). Two kinds are left out, for which the editor always shows the stored value: a conflict with a delete
+ * of the whole document, and one about the order of a list. If the schema rejects the merged value, so that only one
+ * sibling is shown (`view.only`), the whole document counts as one conflict.
  */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
   if (view.only !== undefined)

@@ -57,9 +57,9 @@ export class EditorDriver<T> {
   readonly #closing = new AbortController();
   /**
    * With the option `offline`, these functions resolve the waiting calls of `close` before the changes are saved. They
-   * are called during an outage once the offline store has all changes, so that `close` need not wait for its end. They
-   * are also called when this editor is stopped (`#stop`), unless the offline store is still in use and lacks some of
-   * its changes.
+   * are called during an outage once the offline store has all changes, so that `close` need not wait for the outage to
+   * end. They are also called when this editor is stopped (`#stop`), unless the offline store is still in use and lacks
+   * some of its changes.
    */
   readonly #leaving: (() => void)[] = [];
   #saveError: Error | undefined;
@@ -67,8 +67,8 @@ export class EditorDriver<T> {
   #closed: Promise<void> | undefined;
   #wake: (() => void) | undefined;
   /**
-   * The latest run of `#save`, which may have finished. A delete of the document by the same client waits for it.
-   * Otherwise the save could arrive after the delete, and bring the document back.
+   * The latest run of `#save`, which may have finished. A delete of the document by the same client waits for it, for a
+   * limited time, because the save could otherwise arrive after the delete, and bring the document back.
    */
   #attempt: Promise<void> | undefined;
 

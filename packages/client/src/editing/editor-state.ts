@@ -15,7 +15,7 @@ import type { Age } from "../base/waits/time.js";
 import type { Base, Save } from "./editor-bases.js";
 
 /**
- * A save that the cluster may or may not have stored. Each attempt sends the same bytes with the same idempotency key.
+ * A save that the cluster may or may not have stored. Each attempt sends the same value with the same idempotency key.
  */
 export interface Pending {
   readonly save: Save;
@@ -101,14 +101,14 @@ export interface EditorState<T> {
   readonly changes: number;
   readonly saved: number;
   /**
-   * Whether the unsaved changes may be saved although the document has been deleted since they were made, or although
-   * they were made for another cluster. The program allows that by calling `saveAgain`, and the next write clears the
-   * flag.
+   * Whether the unsaved changes may be moved onto the newest stored state although the document has been deleted since
+   * they were made, or although they were made for another cluster. The next save then creates the document again, or
+   * writes to this cluster. The program allows that by calling `saveAgain`, and the next write clears the flag.
    */
   readonly mayRevive: boolean;
   /**
-   * How many deletes of this document are in progress in the same client. No save starts meanwhile. A save after the
-   * delete would bring the document back.
+   * How many deletes of this document are in progress in the same client. No new attempt to save begins meanwhile,
+   * because a save after the delete would bring the document back.
    */
   readonly holds: number;
   /**

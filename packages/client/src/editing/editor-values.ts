@@ -33,7 +33,8 @@ export class EditorValues<T> {
   constructor(private readonly steps: DocumentSteps<T>) {}
 
   /**
-   * Decodes a stored value. The result is cached, so copy it before you pass it to the program, which may modify it.
+   * Decodes a stored value. Later calls with the same array of bytes return the same object, so copy that object before
+   * you pass it to the program, which may modify it.
    */
   async decoded(bytes: Uint8Array, { context }: Branch): Promise<T> {
     if (this.#decoded.has(bytes)) return this.#decoded.get(bytes) as T;

@@ -44,7 +44,7 @@ export class Editor<T> {
   }
 
   /**
-   * @internal Sends unsent changes from the offline store (`owned`) whose document no open editor shows. It creates an
+   * @internal Sends unsent changes from the offline store (`owned`) that no open editor has taken over. It creates an
    * editor for them and closes that editor at once, so that the editor ends as soon as they are saved.
    */
   static deliver<T>(steps: DocumentSteps<T>, owned: Owned): void {
@@ -101,9 +101,9 @@ export class Editor<T> {
   }
 
   /**
-   * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only after the
-   * next `set`. The code `outcome-unknown` is the one that needs a decision by your program: saving then stops until
-   * you call `saveAgain` or `discard`.
+   * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only when you
+   * ask for another save, as by `set` or `flush`. The code `outcome-unknown` is the one that needs a decision by your
+   * program: saving then stops until you call `saveAgain` or `discard`.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     return this.#driver.error;
@@ -127,8 +127,9 @@ export class Editor<T> {
   }
 
   /**
-   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. During an outage
-   * it keeps waiting, unless the client is closed. If a save fails for any other reason, it rejects with that error.
+   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. After a temporary
+   * error, such as an outage, it keeps waiting, unless the client is closed. If a save fails with any other error, it
+   * rejects with that error.
    */
   flush(): Promise<void> {
     return this.#driver.flush();
@@ -136,8 +137,8 @@ export class Editor<T> {
 
   /**
    * Call it after the error `outcome-unknown`, to save all unsaved changes as a new write. If the earlier save was
-   * stored after all, its changes are applied twice. If the error was that the document has been deleted, this creates
-   * it again.
+   * stored after all, its changes may be applied twice. If the error was that the document has been deleted, this
+   * creates it again.
    */
   saveAgain(): void {
     this.#driver.saveAgain();

@@ -149,8 +149,9 @@ export class Following {
 
 /**
  * Builds, without a request, the state that a read would return for a key that was never written. An editor starts from
- * it if its document is new or known to be missing. `settings` is the JSON with the bucket's merge rules that a
- * response would carry. By default it has the rules that the program has declared.
+ * it, for example, for an item that the user adds to a list, or if the offline store says that its document is missing.
+ * `settings` is the JSON with the bucket's merge rules that a response would carry. By default it has the rules that
+ * the program has declared.
  */
 export function missingState(
   { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,

@@ -138,9 +138,9 @@ export class ListEditor<T> {
   }
 
   /**
-   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. During an outage
-   * it keeps waiting, unless the client is closed. If an item fails for any other reason, it rejects with that error
-   * once each of the other items has been saved or has failed.
+   * Saves at once, and resolves when all changes so far are stored in the cluster, or were discarded. After a temporary
+   * error, such as an outage, it keeps waiting, unless the client is closed. If an item fails with any other error, it
+   * rejects with that error once each of the other items has been saved or has failed.
    */
   flush(): Promise<void> {
     return allSettled(this.#editors.map((editor) => editor.flush()));
@@ -148,7 +148,7 @@ export class ListEditor<T> {
 
   /**
    * Call it after an item's error `outcome-unknown`, to save the item's changes as a new write. If the earlier save was
-   * stored after all, they are applied twice.
+   * stored after all, they may be applied twice.
    */
   saveAgain(sort: string): void {
     this.#rows.get(sort)?.editor?.saveAgain();

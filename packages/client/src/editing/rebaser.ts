@@ -86,9 +86,9 @@ export class Rebaser<T> {
 
   /**
    * Merges the user's unsaved changes into the given stored state. It returns the merged value, and the stored state
-   * that the changes start from afterwards (`base`). Undefined if they cannot be merged. They are then saved as an edit
-   * of their old base, and the cluster records any conflict. Changes that were made for another cluster, or to a
-   * document that has been deleted since, are merged only after the program has called `saveAgain` (`mayRevive`).
+   * that the changes start from afterwards (`base`). Undefined if they cannot be merged. They are then normally saved
+   * as an edit of their old base, and the cluster records any conflict. Changes that were made for another cluster, or
+   * to a document that has been deleted since, are merged only after the program has called `saveAgain` (`mayRevive`).
    */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Moved<T> | undefined> {
     const { base, bases, state, isUnsaved } = this.draft;

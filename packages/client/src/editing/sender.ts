@@ -51,8 +51,8 @@ export class Sender<T> {
 
   /**
    * The request of the newest save, if that was sent early because the page was about to unload, and {@link step} has
-   * not begun to wait for it yet. A delete of the document by the same client waits for this request, so that the save
-   * cannot arrive after it and bring the document back.
+   * not begun to wait for it yet. A delete of the document by the same client waits for this request, for a limited
+   * time, because the save could otherwise arrive after it and bring the document back.
    */
   get earlyRequest(): Promise<Edited> | undefined {
     const last = lastPendingOf(this.draft.state);
@@ -172,7 +172,7 @@ export class Sender<T> {
       await this.#send(pending, isRecent);
     } catch (error) {
       // If the request has certainly had no effect, the pending save is dropped. The next attempt builds a new one from
-      // the state at that time.
+      // the state at that time. A `protocol` error never counts as certain, whatever its `effect` says.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
       if (isUnsent && !this.draft.hasEnded) {
         this.draft.apply({ kind: "save-dropped" });

@@ -1,4 +1,4 @@
-/** The type of a `Bucket`'s collections: the items of one key in an ordered bucket. calls/items.ts implements it. */
+/** The type of a `Bucket`'s collections: the items of one key in an ordered bucket. calls/items.ts builds them. */
 import type { Resolver } from "../values/resolvers/resolver.js";
 import type { CountOptions } from "../calls/count.js";
 import type { WithCursor } from "../calls/cursors.js";

@@ -63,8 +63,8 @@ import { subscribeTo, unsubscribeFrom, type ChangeHandler, type SubscribeOptions
 import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
 
 /**
- * `putMany` combines the puts of several entries into one request only if it is given at least this many entries. Fewer
- * entries gain nothing from sharing requests.
+ * `putMany` combines the puts of several entries into one request only if it is given at least this many entries. A
+ * shorter list is sent as single puts.
  */
 const GROUP_MIN = 16;
 
@@ -180,9 +180,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
    * Writes many keys. The result has one outcome for each entry, in the order of `entries`. An entry that fails does
    * not reject the whole call. If you repeat the call with the same `idempotencyKey`, each entry takes effect once.
    *
-   * If the list is long and repeats no key, small values of keys that do not exist yet are sent and written to disk in
-   * batches. The bytes in flight are limited, so later entries may be sent only when earlier ones have finished. Await
-   * the result before you write one of the keys again, or that write may overtake its entry.
+   * If the list is long and repeats no key, small values of keys that do not exist yet can be sent and written to disk
+   * in batches, unless they have options such as `ttl`, `w` or `context`. The bytes in flight are limited, so later
+   * entries may be sent only when earlier ones have finished. Await the result before you write one of the keys again,
+   * or that write may overtake its entry.
    */
   async putMany(
     entries: Iterable<Entry<T | In> | (Entry<T | In> & ItemKey)>,
@@ -339,8 +340,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Yields the changes of a key, a prefix or the whole bucket, until you leave the loop or `signal` aborts
    * (docs/guide/watch.md). The watch starts when the loop does, and resumes by itself after any outage. It rejects for
-   * permanent errors, such as a revoked token or a closed client. A new watch also rejects if the token's user already
-   * has as many watches as the node allows, and none of them ends within a few seconds.
+   * permanent errors, such as a closed client, or a revoked token if the client has no function to get a new one. A new
+   * watch also rejects if the token's user already has as many watches as the node allows, and none of them ends within
+   * a few seconds.
    */
   watch(options: WatchOptions & { readonly resolve: Resolver<T> }): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent<Found>, void>;

@@ -276,8 +276,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /**
    * Lists the JSON values that match in one of the bucket's secondary indexes, like `Documents.find`. The list shows
-   * each write that was acknowledged before the list began. It is not a snapshot, so you cannot use it to keep a field
-   * unique: use a transaction for that.
+   * each write that was acknowledged before the list began. But it is not a snapshot: a value that changes meanwhile
+   * may be missing, or appear twice. So you cannot use it to keep a field unique: use a transaction for that.
    */
   find(index: Index, options: ConsistentFindOptions<bigint> = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
@@ -381,8 +381,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   /**
    * @internal Tells a live query, which repeats a read after each change, where to watch for changes: in this bucket,
    * or only among the items under `key`. Before it watches, the query calls the result's `prepare`, which creates the
-   * bucket as a strongly consistent one if this is the client's first use of it. With a `key`, it also makes the bucket
-   * ordered, because only an ordered bucket has several items under one key.
+   * bucket as a strongly consistent one if this is the client's first use of it and it is not one yet. With a `key`,
+   * such a new bucket is ordered, because only an ordered bucket has several items under one key.
    */
   liveScope(key?: string, options?: LiveOptions): LiveScope {
     const isOfItems = key !== undefined;
@@ -428,8 +428,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
           ? this.#count(first, scope.key, options)
           : this.#count(undefined, scope.key, first ?? {}),
       // `collectionOf` would provide these three methods too, but they must know that they are called on a collection.
-      // The client's first call on a strongly consistent bucket creates that bucket, and a call on a collection must
-      // create it as an ordered one, because only those have collections.
+      // The client's first call on a strongly consistent bucket creates that bucket if necessary, and a call on a
+      // collection must create it as an ordered one, because only those have collections.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
       subscribe: (name, handler, options) => this.#subscribe(name, handler, { ...options, ...scope }, true),
       live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),

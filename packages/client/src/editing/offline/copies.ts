@@ -57,8 +57,8 @@ export class Copies {
 
   /**
    * Loads the offline store's cached copy of the item with the sort key `sort`, or without `sort` those of all items.
-   * It never rejects. `isComplete` says that a list editor has copied the whole collection, so that a document without
-   * a copy did not exist at that time.
+   * It never rejects. A copy that cannot be decoded is left out, and sets `error`. `isComplete` says that a list editor
+   * has copied the whole collection, so that a document that has no entry in the store did not exist at that time.
    */
   async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
     const { device, bucket, key } = this;

@@ -56,8 +56,8 @@ export function indexedDbStore(name: string): OwnStore {
       throw error;
     });
     if (!shared.has(mode)) {
-      // An editor notes each save in this store before it sends the save to the cluster. Without `strict`, a power
-      // failure could undo that note, and the changes would be sent again under a new idempotency key.
+      // An editor notes a save in this store before it sends the save to the cluster. Without `strict`, a power failure
+      // could undo that note, and the changes would be sent again under a new idempotency key.
       shared.set(mode, database.transaction(RECORDS, mode, { durability: "strict" }));
       queueMicrotask(() => shared.delete(mode));
     }

@@ -217,8 +217,8 @@ export class Keeper implements RecordEditor {
 
   async #remove(): Promise<void> {
     if (this.#owned === undefined) return;
-    // Remove the entry of unsent changes only after the local copy of the saved document is written, so that a reload
-    // at any moment finds the changes in one or the other.
+    // Wait for the write that caches the saved document in the offline store. If the entry of unsent changes were
+    // removed first, a reload in between could find the changes in neither place.
     await this.place.copies?.settled();
     await this.local.outbox.remove(this.#owned);
     this.#owned = this.#user = undefined;

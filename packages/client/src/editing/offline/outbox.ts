@@ -182,7 +182,8 @@ export class Outbox {
 
   /**
    * Drops the unsent changes whose keys in the offline store begin with `prefix`, but only those whose locks this
-   * client holds. {@link discard} has each tab do this, because only the holder of a lock may remove its entry.
+   * client holds. {@link discard} has each tab do this, because the tab that holds an entry's lock may have an editor
+   * that would still send the changes.
    */
   async discardOwn(prefix: string): Promise<void> {
     const discard = (owned: Owned): Promise<void> => {
@@ -221,7 +222,7 @@ export class Outbox {
 
   /**
    * Registers `write`, a running write to the offline store that may create a new entry of unsent changes. An editor
-   * that is opening waits for it before it looks for such entries (`take`). Otherwise it would miss the changes of an
+   * that is opening waits for it before it is given such entries (`take`). Otherwise it would miss the changes of an
    * editor that was closed just before.
    */
   expect(write: Promise<void>): void {
@@ -330,7 +331,7 @@ export class Outbox {
   /**
    * Reads an entry of unsent changes whose lock this client has just taken, and adds it to `#owned`. It is read only
    * now, because the previous holder may have changed it, or saved and removed it. The lock is released again if the
-   * entry is gone, the read fails, the user's data was erased, or the client is closed.
+   * entry is gone, the store fails, the user's data was erased, or the client is closed.
    */
   async #adopt(key: string, release: Release): Promise<void> {
     const { device } = this;
@@ -367,7 +368,7 @@ const warned = new WeakSet<object>();
 
 /**
  * Warns that unsent changes are stuck in the offline store, because they are unreadable or a closed editor's save was
- * refused. No open editor shows that error. It warns once for each entry.
+ * refused. There may be no open editor to show that error. It warns once for each entry.
  */
 export function warnOfUnsent(owned: Owned, error: Error): void {
   if (warned.has(owned)) return;

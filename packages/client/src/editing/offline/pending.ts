@@ -16,8 +16,9 @@ export interface PendingChange {
   /** The sort key, if the document is an item of a collection. */
   readonly sort: string | undefined;
   /**
-   * The document with the user's changes, as it would be stored. Undefined if the user has deleted it, if the changes
-   * cannot be read, or if the editor's value cannot be encoded as JSON.
+   * The document with the user's changes, as it would be stored, or as it was entered if the schema rejects it.
+   * Undefined if the user has deleted it, if the changes cannot be read, or if the editor's value cannot be encoded as
+   * JSON.
    */
   readonly value: unknown;
   /**

@@ -24,14 +24,15 @@ export const TRUST_KEYS = "kvorum/trust/";
 export const UNSENT_KEYS = "kvorum/unsent/";
 /**
  * The prefixes of all keys of a user's data, in the order in which they are erased. An entry under `list/` says that
- * all items of a collection are cached under `copy/`. It is erased first, because after a crash in between it would
- * make the collection look empty.
+ * all items of a collection are cached under `copy/`. It is erased before those copies, because if a crash left it
+ * without them, it would make the collection look empty.
  */
 export const DATA_KEYS = [UNSENT_KEYS, "kvorum/list/", "kvorum/copy/", TRUST_KEYS, OWNER_KEY];
 
 /**
- * Builds a key of the offline store from `names`: a bucket, a key and a sort key. With fewer names, the result is the
- * prefix of all such keys. The names are hashed, so that the key is short and valid in any store, also as a file name.
+ * Builds a prefix of the offline store's keys from `names`: a bucket, a key and a sort key, or only the first of these.
+ * To name one entry, the caller appends a last part, such as a random ID. The names are hashed, so that the key is
+ * short and valid in any store, also as a file name.
  */
 export function keyOf(kind: "copy" | "list" | "unsent", ...names: readonly string[]): string {
   return `${ALL_KEYS}${kind}/${names.map((name) => `${hex(sha256(utf8(name), NAME_BYTES))}/`).join("")}`;
@@ -63,7 +64,7 @@ export interface Owner {
   readonly user?: string | null | undefined;
 }
 
-/** A document as it was last read from the cluster, cached in the offline store. `cluster` is that cluster's ID. */
+/** A document as a client last got it from the cluster, cached in the offline store. `cluster` is that cluster's ID. */
 export interface Copy {
   readonly sort: string;
   readonly read: ReadResult;

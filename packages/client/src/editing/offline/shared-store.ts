@@ -26,7 +26,8 @@ export type Listener = (event: StoreEvent) => Promise<void>;
 
 /**
  * The limit on concurrent calls if the program supplies its own offline store, because a store such as `fileStore`
- * opens a file for each call. The built-in IndexedDB store has no limit, because it is fastest with all calls at once.
+ * opens a file for each call. The built-in IndexedDB store has no limit, because its concurrent calls share one
+ * transaction.
  */
 const CALLS_MAX = 32;
 

@@ -16,7 +16,7 @@ const USERS_KEYS = "kvorum-users/";
  */
 const LAST_USER_KEY = `${USERS_KEYS}last`;
 
-/** The offline store that a client uses while no user is signed in. It is always empty, and drops all writes. */
+/** The offline store that a client uses until its first user signs in. It is always empty, and drops all writes. */
 const EMPTY: OwnStore = {
   get: async () => undefined,
   put: async () => {},
@@ -104,8 +104,8 @@ export class UserStores {
     try {
       return bytes ? this.records.owner(bytes) : undefined;
     } catch {
-      // Treat a damaged entry as missing. It is not essential, because each entry of unsent changes also names its
-      // cluster and user.
+      // Treat a damaged entry as missing. Unsent changes are still not saved for the wrong user or cluster, because
+      // each entry of them also names its own.
       return undefined;
     }
   }
