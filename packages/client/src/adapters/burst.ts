@@ -10,8 +10,8 @@ import type { PlainBucket } from "./plain-bucket.js";
 
 /**
  * Of the calls that a library such as Keyv makes on its adapter in one tick of the event loop, the first this many are
- * not subject to the limit on bytes in flight. That limit costs an extra round trip, because it holds reads back until
- * a first response shows how large the values are.
+ * not subject to the limit on bytes in flight. That limit costs an extra round trip, because it holds most reads back
+ * until a first response shows how large the values are.
  */
 const UNPACED_CALLS = 16;
 const LANES = sharedLimits.clientBatchInFlightMax;

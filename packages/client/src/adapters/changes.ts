@@ -1,6 +1,7 @@
 /**
  * The types for the writes of adapters, which make Kvorum the storage of libraries such as Keyv. A write is a new
- * value, or a function of the old value, so that several queued writes of one key can be combined into one request.
+ * value, a delete, or a function of the old value, so that several queued writes of one key can be combined into one
+ * request.
  */
 import { sharedLimits } from "@kvorum/core/client";
 

@@ -102,7 +102,8 @@ export class PlainBucket {
 
   /**
    * Applies several queued writes of one key (`changes`) in their order, and stores only the final result. A change
-   * that throws or is too large is skipped, and its error is returned. Nothing is written if no change has an effect.
+   * that throws or is too large is skipped, and its error is returned. Nothing is written if each change is skipped, or
+   * is a function that returns the old value itself.
    */
   write(key: string, changes: readonly Change[]): Promise<Applied> {
     return this.isConsistent ? this.#writeRegister(key, changes) : this.#writeVersion(key, changes);

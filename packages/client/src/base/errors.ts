@@ -1,6 +1,6 @@
 /**
- * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write
- * may have had an effect.
+ * The errors with which calls reject. Each is a KvorumError with a stable code; errors of writes also tell whether the
+ * write may have had an effect.
  */
 import {
   NO_VALUE,
@@ -22,7 +22,7 @@ import type { Sibling } from "./results/sibling.js";
  * - `protocol`: the client received a response that it does not understand.
  * - `conflict`: the resolver left the choice to a person, or the codec rejected the merged value.
  * - `unresolved`: the program read siblings as if they were one value.
- * - `bad-value`: the codec rejected the value.
+ * - `bad-value`: the codec rejected the value. The cluster uses this code too.
  * - `resolver-failed`: the resolver threw an error, or returned undefined or a promise.
  * - `context-used`: a different put of the document has already used this context, which serves only one put.
  * - `session-not-met`: no reachable replica has all that a client from `kv.session()` has read or written of the key.
@@ -130,8 +130,8 @@ export class QuorumNotMetError extends KvorumError {
 }
 
 /**
- * What a call can be waiting for when it times out: the cluster's response (`read`, `write`), earlier updates of the
- * same key in this process (`turn`), or the program's own `change` function or `codec`.
+ * What a call can be waiting for when it times out: the cluster's response (`read`, `write`), competing updates or
+ * transactions on the same key (`turn`), or the program's own `change` function or `codec`.
  */
 export type Wait = "read" | "write" | "turn" | "change" | "codec";
 
@@ -197,8 +197,8 @@ export class ValidationError extends KvorumError {
 
 /**
  * The condition (`ifVersion` or `ifAbsent`) of a write to a strongly consistent bucket did not hold. It is also thrown
- * for a put whose context is outdated and that needs the value from that read, which this process does not remember.
- * The program must then read again. Nothing was written, and no attempt of this write will take effect later.
+ * if a write's context is outdated, and using it could undo later changes or count increments twice. The program must
+ * then read again. Nothing was written, and no attempt of this write will take effect later.
  */
 export class ConditionFailedError extends KvorumError {
   override readonly name = "ConditionFailedError";
@@ -250,8 +250,9 @@ export interface Unmerged {
   /** The paths that could not be merged. It is empty if the resolver did not try to merge. */
   readonly paths: readonly UnmergedPath[];
   /**
-   * The merged value, without the parts that are listed in `paths`. No schema has checked it. It is undefined if the
-   * resolver did not try to merge, or could merge no part of the value.
+   * The merged value, without the parts that are listed in `paths`. It may not fit the schema. If the merge was
+   * complete but the codec has rejected its result, this is that whole result. It is undefined if the resolver did not
+   * try to merge, or could merge no part of the value.
    */
   readonly merged: unknown;
 }
@@ -298,7 +299,7 @@ export class UnreachableError extends KvorumError {
   }
 }
 
-/** The client was closed before a response arrived. */
+/** The client was closed before the call began, or before it had finished. */
 export class ClosedError extends KvorumError {
   override readonly name = "ClosedError";
 
@@ -361,9 +362,9 @@ export function errorOf(failure: Failure): KvorumError {
 }
 
 /**
- * The machine-readable reason that a node has given for an error besides its code, if any. The client uses it for its
- * own decisions, such as for how long to retry a watch. It is not a field of the error, so that programs cannot come to
- * rely on it.
+ * For validation and overload errors: the machine-readable reason that the node has given besides the code, if any. The
+ * client uses it to decide, for example, for how long to retry a watch that was refused because its user has too many.
+ * It is not a field of the error, so that programs cannot come to rely on it.
  */
 const reasons = new WeakMap<object, FailureReason>();
 

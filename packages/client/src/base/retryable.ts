@@ -14,8 +14,8 @@ const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
  * For how long after its first attempt a document's background save or a transaction can safely be sent again if its
- * outcome is unknown. The cluster keeps the write's deduplication record for ten minutes, and would apply a later retry
- * a second time. The limit is only five minutes, to leave the last attempt time to arrive (I1252).
+ * outcome is unknown. The cluster keeps the write's deduplication record for about ten minutes, and could apply a later
+ * retry a second time. The limit is only five minutes, to leave the last attempt time to arrive (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 

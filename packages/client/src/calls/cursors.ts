@@ -23,8 +23,8 @@ const CURSOR = Symbol("cursor");
 
 /**
  * The descriptor of the property `cursor` on a list's results. It computes the cursor only when the property is read,
- * because most results of a long scan never need theirs. All results share this descriptor, so that V8 keeps one hidden
- * class for them.
+ * because most results of a long scan never need theirs. The results share this one descriptor, so that V8 keeps one
+ * hidden class for them.
  */
 const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
   configurable: true,
@@ -50,7 +50,7 @@ export function withCursor<T extends object>(
 ): T & WithCursor {
   // The node sends a find's cursor with each result, so there is nothing to compute lazily. That cursor is an ordinary,
   // enumerable field. In other lists it is not enumerable, so that programs which were written before results had
-  // cursors see no new field when they copy or serialize a result. The results of `find` have always had the field.
+  // cursors see no new field when they copy or serialize a result.
   if (list === undefined) return Object.assign(result, { cursor: bare() });
   Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
   return Object.defineProperty(result, "cursor", property) as T & WithCursor;

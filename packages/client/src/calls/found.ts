@@ -26,13 +26,14 @@ export interface Resolved<T> {
   readonly context: string;
   /**
    * The number of versions that the read found, without deleted ones. After a `patch`, it is the number that the key
-   * has after the write. It is 1 for an `update` that has used the result of an earlier update instead of reading.
+   * has after the write. It is 1 for an `update` that has found no value, or has used the result of an earlier update
+   * instead of reading.
    */
   readonly siblings: number;
   /**
-   * When the value expires, in milliseconds since the epoch. It is absent if the value does not expire. A value that
-   * was merged from several versions expires when the last of them does. If the resolver has chosen one version's
-   * value, that version's expiry applies.
+   * When the value expires, in milliseconds since the epoch. It is absent if the value does not expire, and after an
+   * `update` that has set a `ttl` or created the key. A value that was merged from several versions expires when the
+   * last of them does. If the resolver has chosen one version's value, that version's expiry applies.
    */
   readonly expires?: number;
   /**

@@ -19,8 +19,8 @@ export interface Conflict {
   readonly sort?: string | undefined;
   readonly siblings: number;
   /**
-   * When the conflict arose, that is, when the second oldest of the key's current versions was written, in milliseconds
-   * since the epoch.
+   * When the conflict arose, that is, when the second oldest of the key's current versions (counting a conflicting
+   * delete) was written, in milliseconds since the epoch.
    */
   readonly since: number;
 }

@@ -36,7 +36,8 @@ interface Handle {
 /**
  * A live query runs the program's read function whenever the data that it watches changes. After a change, it reads at
  * once, and once more when there has been no further change for this long. The second read is needed because a watch
- * reports a write only once, perhaps before a quorum has stored it, so the first read can miss it.
+ * may report a write before a quorum has stored it, and need not report it again. The first read can then miss that
+ * write.
  */
 const CONFIRM_MS = 1_000;
 const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";

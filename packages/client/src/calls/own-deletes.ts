@@ -36,7 +36,7 @@ export async function deleting<R>(
 /**
  * Waits for the background saves of a document that this client has in flight (`held`), so that the delete which
  * follows can remove their versions too. It stops waiting, without an error, after half of the delete's timeout, or if
- * the web page is hidden, the call is aborted or the client is closed.
+ * the web page is just being hidden or unloaded, the call is aborted or the client is closed.
  */
 export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline): Promise<void> {
   const half = new Deadline(deadline.timeoutMs / 2, deadline.ends);

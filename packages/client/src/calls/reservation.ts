@@ -1,8 +1,8 @@
 /**
- * A *reservation* makes other writers of some keys wait from a client's read until its following write, for up to a
- * second. A client uses one after another client has written first, so that its own next attempt is likely to succeed
- * (decision 70). A transaction can do so after one such failure, and an update of a strongly consistent key after
- * several.
+ * A *reservation* makes other writers of some keys wait from a client's read until its following write, normally for at
+ * most a second. A client uses one after another client has written first, so that its own next attempt is likely to
+ * succeed (decision 70). A transaction can do so after one such failure, and an update of a strongly consistent key
+ * after several.
  */
 import { isWrite, u32At, type Operation } from "@kvorum/core/client";
 import { sha256, utf8 } from "#platform";
@@ -14,7 +14,7 @@ export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinit
 
 /**
  * The timeout of the request by which a client releases keys that it had reserved against other writers. There is no
- * point in waiting longer, because such a reservation has expired by itself by then.
+ * point in waiting longer, because such a reservation has normally expired by itself by then.
  */
 const RELEASE_TIMEOUT_MS = 1_000;
 

@@ -78,8 +78,9 @@ export interface EarlierRead {
   /** A text that identifies the cluster, the bucket and the key, as `clusterKeyOf` returns it. */
   readonly key: string;
   /**
-   * Reads the key's current state, from `r` replicas if that is given. A put needs the stored value to keep the fields
-   * that the schema hides from the program, and calls this if the process does not remember the earlier read.
+   * Reads the key's current state, from `r` replicas if that is given and the bucket is eventually consistent. A put
+   * needs the stored value to keep the fields that the schema hides from the program, and calls this if the process
+   * does not remember the earlier read.
    */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
   /**

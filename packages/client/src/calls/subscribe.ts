@@ -56,8 +56,8 @@ export type ChangeHandler<Found> = (change: Change<Found>) => unknown;
 type Leased = WorkPage["changes"][number];
 
 /**
- * A subscription's worker fetches at most about as many changes at once as it can handle in this time, so that it does
- * not hoard changes that other workers could handle.
+ * A subscription's worker fetches about as many changes at once as it can handle in this time, so that it does not
+ * hoard changes that other workers could handle. It asks for at least one change for each free handler.
  */
 const BATCH_MS = 100;
 /**

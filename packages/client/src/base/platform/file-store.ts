@@ -8,8 +8,8 @@ import { RELEASE, type OfflineStore, type OwnStore } from "../offline-store.js";
 import { lockDirectory, type Unlock } from "./directory-lock.js";
 
 /**
- * `OF_KEY` matches the name of a file that holds a key's value, and `PARTIAL` that of a file which is still being
- * written.
+ * `OF_KEY` matches the name of a file that holds the value of one of the offline store's keys, and `PARTIAL` that of a
+ * file which is still being written.
  */
 const OF_KEY = /^kvorum[a-z0-9_-]*$/;
 const PARTIAL = /^kvorum[a-z0-9_-]*\.\d+\.partial$/;

@@ -1,6 +1,6 @@
 /**
- * The module `#platform` for Node.js, Bun and Deno: everything that the client takes from Node's own modules and
- * globals. web.ts has the same exports for browsers and edge workers, and `imports` in package.json chooses between the
+ * The module `#platform` for Node.js, Bun and Deno: the client's runtime-specific functions, such as timers, hashes and
+ * sockets. web.ts has the same exports for browsers and edge workers, and `imports` in package.json chooses between the
  * two.
  */
 import * as crypto from "node:crypto";

@@ -1,6 +1,7 @@
 /**
  * The module `#platform`, which has the client's runtime-specific functions, for browsers and edge workers. It has the
- * same exports as node.ts, which documents them, but implements them with standard web APIs.
+ * same exports as node.ts, which documents them, but uses only standard web APIs and plain JavaScript. The functions
+ * for TCP sockets and files just throw.
  */
 import { encodeBase64url } from "@kvorum/core/client";
 import { hmac } from "@noble/hashes/hmac.js";

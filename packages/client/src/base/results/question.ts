@@ -27,7 +27,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
    */
   readonly candidates: readonly {
     /**
-     * One conflicting value. It is undefined if the siblings that are listed in `siblings` have nothing at the path.
+     * One conflicting value. It is undefined if the siblings that are listed in `siblings` have nothing at the path,
+     * and for a delete of the whole document.
      */
     readonly value: Value;
     /**
@@ -36,8 +37,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
      */
     readonly siblings: readonly number[];
     /**
-     * When the value was set, in milliseconds since the epoch. If several siblings have it, this is the latest of their
-     * times.
+     * When the value was set, or if that is not recorded, when its sibling was written, in milliseconds since the
+     * epoch. If several siblings have it, this is the latest of their times.
      */
     readonly timestamp: number;
     /** If the cluster replicates with other clusters: the name of the cluster (site) in which the value was set. */

@@ -111,7 +111,7 @@ export class ReadResult {
     return (this.#context ??= this.#answer.context.slice());
   }
 
-  /** The context as text, as programs use it. */
+  /** The read's causal context in base64url, the form in which programs get it and pass it to a write. */
   get contextText(): string {
     return (this.#contextText ??= contextText(this.#answer.context));
   }
@@ -137,8 +137,9 @@ export class ReadResult {
   }
 
   /**
-   * If the response leaves out expired versions: the timestamp at which the newest of them was written. With last write
-   * wins, an older sibling that has not expired must still lose to that version.
+   * Set if the key has expired values: the timestamp of the newest of them. With last write wins, the key has no value
+   * unless a sibling is at least this new, so that an older value does not reappear. If the response still includes
+   * that expired value as its newest, the member adds 1, so that the value is hidden too.
    */
   get expiredStamp(): Stamp | undefined {
     return this.#answer.expiredStamp;
@@ -241,8 +242,8 @@ export class ReadResult {
     if (body.length > 0) {
       const state = decodeState(new Reader(this.#text, body));
       this.#vector = state.vector;
-      // Expiry is not checked here. The member has already removed expired versions from its response, so the clock of
-      // this process does not matter.
+      // Expiry is not checked here. The member has already decided by its own clock which versions to leave out as
+      // expired, so the clock of this process does not matter.
       this.#versions = withWriters(valued(state), this.#answer.merging);
       if (this.#versions.length < state.siblings.length)
         this.#deletes = withWriters(racedAmong(versionsOf(state)), this.#answer.merging);

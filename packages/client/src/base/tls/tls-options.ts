@@ -9,7 +9,8 @@ export interface TlsOptions {
   readonly ca: string | Uint8Array;
   /**
    * This client's own certificate: the contents of the file `tls.crt`. If it is given together with `key`, the contents
-   * of the file `tls.key`, the client needs no token.
+   * of the file `tls.key`, the client need not send a token. It then has the permissions of the access token whose name
+   * is in the certificate.
    */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;

@@ -19,8 +19,7 @@ export type Read = { readonly bucket: string } & Partial<ItemKey>;
 /**
  * A live query warns if its function reads data that the query does not watch. To tell which reads are the function's,
  * it resumes the function in an event loop task of its own, and counts each read in that task's first `MICROTASKS_MAX`
- * microtasks as such. A count is needed because no event marks the end of a task. It is enough to list a few hundred
- * items. Later reads cause no warning.
+ * microtasks as such. A count is needed because no event marks the end of a task. Later reads cause no warning.
  */
 const MICROTASKS_MAX = 4_000;
 
@@ -68,7 +67,7 @@ async function runTaskOf(run: Run): Promise<void> {
 }
 
 /**
- * Runs `work`, a live query's function, and calls `onRead` for each read that it makes through a client, so that the
+ * Runs `work`, a live query's function, and calls `onRead` for the reads that it makes through a client, so that the
  * query can warn of data that it does not watch. Once `work` has awaited anything other than a client's request, such
  * as a timer, its further reads go unnoticed.
  */

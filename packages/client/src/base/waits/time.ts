@@ -70,9 +70,9 @@ export function now(): number {
 }
 
 /**
- * Measures the age of something that expires in the cluster, such as a lock's lease or a write's deduplication record.
- * `startMs` is its age when this object is created. Under a test's fake timers it uses the fake time, because a node in
- * the same process expires things by that time.
+ * Measures elapsed time, mainly the age of something that expires in the cluster, such as a lock's lease or a write's
+ * deduplication record. `startMs` is its age when this object is created. Under a test's fake timers it uses the fake
+ * time, because a node in the same process expires things by that time.
  */
 export class Age {
   readonly #monotonicMs = performance.now();
