@@ -14,9 +14,10 @@ interface ChorePlan {
    */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /**
-   * Called after each failed run. `isNew` is true if the error is worth reporting. That is so if it is permanent or
-   * comes from the user's rate limit, unless it repeats the last such error and no run has succeeded in between. Errors
-   * are compared by their code, or by their message if they have none.
+   * Called after each failed run, unless the job has been stopped. `isNew` is true if the error is worth reporting.
+   * That is so if it is permanent, or says that the user has exceeded their limit of requests, unless it repeats the
+   * last such error and no run has succeeded in between. Errors are compared by their code, or by their message if they
+   * have none.
    */
   readonly onFailure: (error: Error, isNew: boolean) => void;
   /** Aborting this signal stops the job permanently: no further run starts. */
@@ -100,8 +101,8 @@ export class Chore {
     const retryMaxMs = timesMs[2];
     this.#running = undefined;
     if (signal.aborted) return;
-    // After `forbidden`, use the job's longest pause at once. Permissions seldom change, and the node logs each
-    // rejected request.
+    // After `forbidden`, use the job's longest pause at once. Permissions seldom change, and rejected requests clutter
+    // the node's log.
     const pauseMs = codeOf(error) === "forbidden" ? retryMaxMs : RETRY_FIRST_MS * 2 ** this.#failures++;
     this.#runAfter(Math.min(retryMaxMs, pauseMs) * (0.5 + Math.random() / 2));
     const before = this.#lastFailure;
@@ -115,8 +116,9 @@ export function codeOf(error: unknown): string | undefined {
 }
 
 /**
- * Whether the user has exceeded the rate limit of their grant. Unlike an outage, this may last until the application is
- * fixed. It has no error code of its own, so it is recognized by its documented message.
+ * Whether the node has refused a request because the user has used up their share of it, by exceeding their grant's
+ * rate limit or by sending too many requests at once. Unlike an outage, this may last until the application is fixed.
+ * It has no error code of its own, so it is recognized by its documented message.
  */
 export function isOverShare(error: Error): boolean {
   return codeOf(error) === "overloaded" && error.message.includes("this user's share of the node is used up");

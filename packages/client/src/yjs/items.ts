@@ -41,7 +41,7 @@ export interface Entry {
   /**
    * Says how the update came about. It is 0 for a user's changes. A compaction merges the document's stored updates
    * into one, and gives that a higher generation than all updates that it replaces. The generation leads the sort key,
-   * so the result sorts after them, and a range query that misses the deleted updates still finds their replacement.
+   * so the result sorts after them, and a range query that misses the deleted updates normally finds their replacement.
    */
   readonly generation: number;
   /**

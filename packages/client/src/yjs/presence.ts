@@ -63,7 +63,7 @@ export class Presence {
     const client = clientOf(sort);
     if (client === this.awareness.clientID) return;
     // If a Yjs client's state comes under another sort key than before, a new provider has opened the same Y.Doc. That
-    // provider numbers its awareness states from zero again, so forget the old counter, or they would be ignored.
+    // provider may number its awareness states from zero again, so forget the old counter, or they would be ignored.
     if (this.#sorts.get(client) !== sort) this.#forget(client);
     this.#sorts.set(client, sort);
     try {

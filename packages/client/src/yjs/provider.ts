@@ -19,7 +19,7 @@ export interface ProviderOptions {
   readonly awareness?: Awareness | undefined;
   /** With `false`, the provider starts disconnected, and loads the document after `connect()`. */
   readonly connect?: boolean | undefined;
-  /** With `true`, the provider writes nothing: neither changes nor the user's cursor. */
+  /** With `true`, the provider stores neither the document's changes nor the user's cursor. */
   readonly readOnly?: boolean | undefined;
   /**
    * By default, the browser asks the user to confirm before leaving a page whose changes are not stored in the cluster.
@@ -154,25 +154,28 @@ export class KvorumProvider implements AsyncDisposable {
     return this.#status;
   }
 
-  /** Whether the stored updates have been applied, and new ones are arriving. It is false during an outage. */
+  /**
+   * Whether the stored updates have been applied, and new ones are arriving. It is false during an outage, and after
+   * `disconnect`.
+   */
   get synced(): boolean {
     return this.#isSynced;
   }
 
   /**
    * Resolves once the stored updates have been applied for the first time. During an outage it keeps waiting. It
-   * rejects with any error that is not temporary, and if the provider is destroyed or its client is closed before that
-   * load.
+   * rejects if the load fails with an error that is not temporary, and if the provider is destroyed or its client is
+   * closed before that load.
    */
   get whenSynced(): Promise<void> {
     return this.#waiters.until(() => this.#hasLoaded, true, this.#stopped.signal.reason as Error | undefined);
   }
 
   /**
-   * Whether a client that loads the document now would get all changes of this provider's Y.Doc. It is false until the
-   * first load. It is also false if a delete or a restore has removed content, until an edit has stored the document
-   * again. Changes that Yjs or the editor has made automatically are ignored if the provider is read-only, or once the
-   * cluster has rejected them because the user may not write.
+   * Whether, as far as this provider knows, a client that loads the document now would get all changes of its Y.Doc. It
+   * is false until the first load. It is also false if a delete or a restore has removed content, until that is stored
+   * again, as it is after an edit. Changes that Yjs or the editor has made automatically are ignored if the provider is
+   * read-only, or once the cluster has rejected them because the user may not write.
    */
   get saved(): boolean {
     return this.#saver.isSaved;
@@ -203,7 +206,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   /**
    * Stops receiving changes, and removes the user's cursor. The changes made so far are still saved. Later ones are
-   * saved only after `connect` or `destroy`.
+   * held back until `connect` or `destroy`, except that those made before the stored document was first read may be
+   * saved too.
    */
   disconnect(): void {
     if (this.#destroyed !== undefined || !this.#saver.isFollowed) return;
@@ -216,9 +220,9 @@ export class KvorumProvider implements AsyncDisposable {
 
   /**
    * Resolves when all changes that the document has now are stored. It keeps waiting during an outage, and for changes
-   * made after `disconnect` until you call `connect`. It rejects with any error that is not temporary, and the provider
-   * still keeps the changes. It also rejects if a read-only provider's document has been edited, or if a delete or a
-   * restore has removed content. After `destroy`, it returns the promise of that call.
+   * made after `disconnect` until you call `connect`. It rejects if saving fails with an error that is not temporary,
+   * and the provider still keeps the changes. It also rejects if a read-only provider's document has been edited, or if
+   * a delete or a restore has removed content. After `destroy`, it returns the promise of that call.
    */
   flush(): Promise<void> {
     if (this.#destroyed !== undefined) return this.#destroyed;
@@ -286,7 +290,7 @@ export class KvorumProvider implements AsyncDisposable {
     if (!this.#hasLoaded && this.#saver.isOwing) void this.#chores.follow.hurry();
   }
 
-  /** Loads and watches the document, until that fails or `disconnect` is called. */
+  /** Loads and watches the document, until that fails, `disconnect` is called, or the provider stops. */
   async #follow(): Promise<void> {
     if (!this.#saver.isFollowed) return;
     const connection = (this.#connection = new AbortController());
@@ -324,16 +328,16 @@ export class KvorumProvider implements AsyncDisposable {
         this.#receive(sort, event.deleted ? undefined : { sort, value: event.value, context: event.context });
       }
       // Let the saver count the writes that the watch has reported as stored, and find out whether reported deletes
-      // have removed content. Only the last event of each response from the watch has a new cursor (its position in the
-      // watch), so this runs once for each response.
+      // have removed content. Do that whenever the position in the watch (`cursor`) has advanced, which may be after
+      // any event of a response.
       if (event.cursor !== cursor) this.#saver.review();
       cursor = event.cursor;
     }
   }
 
   /**
-   * Applies an item that the watch has reported, which is an update or another user's cursor. `item` is undefined if it
-   * was deleted.
+   * Applies an item that the watch has reported, which is an update or a user's cursor. `item` is undefined if it was
+   * deleted.
    */
   #receive(sort: string, item: Item | undefined): void {
     if (!sort.startsWith(PRESENCE)) this.#apply([this.#saver.noteItem(sort, item) ?? []].flat());
@@ -396,7 +400,8 @@ export class KvorumProvider implements AsyncDisposable {
     // read cannot publish, and `closed` if the program has closed its client after everything was saved.
     const isHarmless =
       code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
-    // A write that exceeds a grant's rate limit is not reported as an error, because it is only delayed.
+    // Exceeding the user's limit of requests is reported only if that keeps the document from being loaded or watched
+    // (`follow`). Other work, such as saving, is merely delayed by it.
     const isSlowed = isOverShare(error) && work !== "follow";
     if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
     if (code === "closed" || (this.#stopped.signal.aborted && !isTemporary(error))) return this.#end(error);

@@ -244,11 +244,11 @@ export class Saver {
   }
 
   /**
-   * Call it after each response of the document's watch. If the watch has reported deletes that may have removed
-   * content, or updates that may have brought it back, this compares the stored updates with the Y.Doc, and records
-   * whether the cluster lacks something. It also counts each written batch of changes as stored once the watch has
-   * reported its items. By then the watch has reported all earlier deletes too, so it is known whether the updates that
-   * the batch depends on are still there.
+   * Call it when the document's watch has advanced, and after a write. If the watch has reported deletes that may have
+   * removed content, or updates that may have brought it back, this compares the stored updates with the Y.Doc, and
+   * records whether the cluster lacks something. It also counts each written batch of changes as stored once the watch
+   * has reported its items. By then the watch has reported all earlier deletes too, so it is known whether the updates
+   * that the batch depends on are still there.
    */
   review(): void {
     const { outbox, entries } = this;

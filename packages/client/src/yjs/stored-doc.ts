@@ -20,7 +20,7 @@ const PIECE_BYTES_MAX = 256 * 1024;
 const PIECE_BYTES_MIN = 256;
 /**
  * How many deletes of a Yjs document's items run concurrently, as when old updates are removed after they were merged
- * into one. They are few enough that the writes of the user's keystrokes do not queue behind them.
+ * into one. The limit keeps the writes of the user's keystrokes from queuing behind thousands of deletes.
  */
 const DELETES_AT_ONCE = 32;
 
@@ -106,7 +106,7 @@ export class StoredDoc {
   /**
    * Reads all stored updates. A range query is not a snapshot, so a concurrent compaction, which merges the updates
    * into one and deletes the old ones, may delete items before the query reaches them. But the compaction's result
-   * sorts after the items that it replaces, so the query still finds that result. The exception is a result that was
+   * sorts after the items that it replaces, so the query still finds that result. One exception is a result that was
    * written after some replicas had served the query's last page. So this then queries the sort keys of any newer
    * compaction's result, and repeats that until it finds none.
    */
@@ -179,8 +179,9 @@ export class StoredDoc {
   }
 
   /**
-   * Deletes every item of the collection, and any merged update that another client builds from those items meanwhile
-   * (a compaction). Changes that a user writes later stay.
+   * Deletes every item of the collection. Another client may meanwhile merge the stored updates into a new one (a
+   * compaction), so this then deletes such merged updates too, until it finds none. It does not look for a user's
+   * updates that are written after it has listed the items.
    */
   async deleteAll(signal: AbortSignal | undefined): Promise<void> {
     const all = await this.items.range({ signal }).toArray();

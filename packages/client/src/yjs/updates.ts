@@ -17,8 +17,8 @@ export function merged(updates: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Combines updates of `doc` into one. Very many are encoded from the document instead of merged, because merging keeps
- * each keystroke separate, which takes ten times the size of their text.
+ * Combines updates of `doc` into one. If there are very many, their changes are encoded from the document instead,
+ * because merging the updates keeps each keystroke separate, which takes many times the size of the typed text.
  */
 export function batchOf(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array {
   if (updates.length <= MERGED_KEYSTROKES_MAX) return merged(updates);
@@ -116,7 +116,8 @@ export function covers(doc: Y.Doc, summary: Uint8Array): boolean {
   try {
     const { sv, ds } = Y.decodeSnapshot(summary);
     const has = Y.snapshot(doc);
-    // `mergeDeleteSets` modifies the ranges of the first set, so pass it a fresh snapshot instead of `has`.
+    // In older versions of Yjs, `mergeDeleteSets` modifies the ranges that it is given. So pass it a fresh snapshot
+    // instead of `has`, which is needed unchanged below.
     const both = Y.mergeDeleteSets([Y.snapshot(doc).ds, ds]);
     return [...sv].every(([client, clock]) => clock <= (has.sv.get(client) ?? 0)) && Y.equalDeleteSets(both, has.ds);
   } catch {

@@ -16,9 +16,9 @@ import { jsonFormat, refuseChange } from "./value-check.js";
 export const JSON_TYPE = "application/json";
 
 /**
- * Returns a random prefix, which is the same on each call. `JSON.parse` and `JSON.stringify` support neither bigints
- * nor exact digits, so such numbers pass through them as strings with this prefix. It is random so that no stored
- * string can be mistaken for such a number.
+ * Returns a random prefix, which is the same on each call. By default, `JSON.parse` and `JSON.stringify` support
+ * neither bigints nor exact digits, so such numbers pass through them as strings with this prefix. It is random so that
+ * no stored string can be mistaken for such a number.
  */
 const mark = drawnOnce();
 
@@ -30,8 +30,8 @@ const mark = drawnOnce();
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
   // With the option `bigint`, every integer beyond the safe range is read as a bigint. Without it, such an integer
-  // stays a number if that number prints with the same digits. So whatever JavaScript has written as a number is read
-  // as a number.
+  // stays a number if that number prints with the same digits. So by default, whatever JavaScript has written as a
+  // number is read as a number.
   const isBig = (token: string): boolean =>
     isInteger(token) && !Number.isSafeInteger(Number(token)) && (bigint || !isExact(token));
   const parse = (text: string, context?: string): unknown => {

@@ -52,9 +52,9 @@ function keyOf(key: unknown): string {
 }
 
 /**
- * Prepares a number for encoding with the library's option `useBigInt64`. An integer beyond 32 bits becomes a bigint,
- * because the library would write it as a float. A bigint beyond 64 bits is rejected, because the library would
- * silently truncate it.
+ * Prepares a number for encoding with the library's option `useBigInt64`. A safe integer outside the signed 32-bit
+ * range becomes a bigint, because with that option the library writes a number that needs more than 32 bits as a float.
+ * A bigint beyond 64 bits is rejected, because the library would silently truncate it.
  */
 function widened(number: number | bigint): number | bigint {
   if (typeof number === "number")

@@ -6,8 +6,9 @@ import { isBytes } from "../../base/is-bytes.js";
 import { roundedBy, type ReadNumbers } from "./rounded.js";
 
 /**
- * What JSON or MessagePack does with an object that is not an array: it writes the object's fields, preserves the
- * object as it is (`kept`), or turns it into something else, which `into` describes.
+ * What JSON or MessagePack does with an object that is not an array. It writes the object's fields, or turns it into
+ * something else, which `into` describes. `kept` means that the object may be written without a further check, like
+ * bytes in MessagePack, or a date in JSON if there is a schema that can convert it back.
  */
 type Fate = "fields" | "kept" | { readonly into: string };
 

@@ -1,7 +1,7 @@
 /**
  * The JSON Schema keywords that a bucket's schema may have. A schema with any other keyword is rejected with an error
- * that names it, so that no requirement is silently ignored. Only annotations such as `title` are dropped, and keywords
- * that a `pattern` next to them is taken to enforce.
+ * that names it, so that no requirement is silently ignored. Only three kinds are dropped: annotations such as `title`,
+ * a top-level `$id`, and keywords that a `pattern` next to them is taken to enforce.
  */
 import { FORMAT_NAMES } from "./formats.js";
 import { Pattern } from "./pattern.js";

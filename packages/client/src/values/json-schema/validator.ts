@@ -96,7 +96,8 @@ class CompiledSchema {
       let test: ((text: string) => boolean) | undefined;
       ajv.addFormat(name, (text) => (test ??= formatTest(name, this.#spend))(text));
     }
-    // Replace Ajv's own `uniqueItems`, which compares each element with every other one, and so takes quadratic time.
+    // Replace Ajv's own `uniqueItems`, which takes quadratic time for elements such as objects, because it compares
+    // each with every other one.
     ajv.removeKeyword("uniqueItems").addKeyword({
       keyword: "uniqueItems",
       type: "array",

@@ -1,6 +1,6 @@
 /**
- * Converts the errors of Ajv, the JSON Schema validator, into violations that each name a field. No message quotes the
- * invalid value.
+ * Converts the errors of Ajv, the JSON Schema validator, into violations that each have the path of the invalid or
+ * missing part. No message quotes the invalid value.
  */
 import type { Violation } from "@kvorum/core/client";
 import type { ErrorObject } from "ajv";

@@ -67,7 +67,7 @@ export function recentRead(context: string | null | undefined): Basis | undefine
 /**
  * Computes the change record of a put whose writer found the key missing (I1131). Only the bucket's settings are taken
  * from `read`, because it may be a later read than the writer's, and may show a value that the writer has not seen.
- * `name` is the put's idempotency key. If a retry stores the put a second time, a merge recognizes that by the key, and
+ * `name` is the put's idempotency key. If a retry stores the put a second time, a merge recognizes that by `name`, and
  * counts the put's increments and inserted list elements only once.
  *
  * With `initial`, the value that stands in for a missing document, the put is recorded as an edit of that value, so the

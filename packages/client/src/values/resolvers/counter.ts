@@ -1,18 +1,21 @@
 /**
- * A counter that loses no increment: each process counts in an entry of its own, and merging takes the higher value of
- * each entry (a PN-counter; Shapiro et al. 2011, §3.1.3).
+ * A counter whose merge keeps concurrent increments: each process counts in an entry of its own, and merging takes the
+ * higher value of each entry (a PN-counter; Shapiro et al. 2011, §3.1.3).
  */
 import { drawnOnce } from "../../base/primitives.js";
 
-/** Increments and decrements of each counting process. It is plain JSON, so that any codec can store it. */
+/**
+ * Increments and decrements of each counting process. It is plain data, so that both `json()` and `msgpack()` can store
+ * it.
+ */
 export interface Counter {
   readonly up: Readonly<Record<string, number>>;
   readonly down: Readonly<Record<string, number>>;
 }
 
 /**
- * Returns the random name of this process's own entry in each `Counter`, the same on each call. The name must be
- * unique, because merging would lose increments if two processes counted under one name.
+ * Returns a random ID, the same on each call, whose start is the default name of this process's entry in a `Counter`.
+ * The name must be unique, because merging would lose increments if two processes counted under one name.
  */
 const processName = drawnOnce();
 

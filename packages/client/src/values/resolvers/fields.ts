@@ -20,10 +20,10 @@ export type FieldRules<T> = {
 export interface FieldsOptions<T> {
   /**
    * For each top-level field, a function that merges two of its values. The function is called if several siblings have
-   * changed the field, or may have. For fields without a function, the option `otherwise` decides. Each function should
-   * be commutative, associative and idempotent, like `Math.max` or a union. Even then, the merge as a whole need not be
-   * associative if a field without a function takes the newest value: the result can depend on which siblings were
-   * merged first (I76).
+   * changed the field, or may have, and their values differ. For fields without a function, the option `otherwise`
+   * decides. Each function should be commutative, associative and idempotent, like `Math.max` or a union. Even then,
+   * the merge as a whole need not be associative if a field without a function takes the newest value: the result can
+   * depend on which siblings were merged first (I76).
    */
   readonly rules?: FieldRules<T>;
   /**

@@ -49,8 +49,8 @@ export class LwwAdvice {
 
   /**
    * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. This method
-   * is called whenever a read's value is chosen by last-write-wins, which uses only the newest sibling. If the request
-   * fails, the next read repeats it.
+   * is called for each read that finds a value, if its resolver is the built-in last-write-wins, which uses only the
+   * newest sibling. If the request fails, the next read repeats it.
    */
   check(bucket: string): void {
     if (this.#asked.has(bucket)) return;

@@ -7,10 +7,10 @@ import type { Sibling } from "../../base/results/read-result.js";
 /**
  * A function that merges a key's concurrent versions in the client. It gets two or more siblings, always sorted by dot,
  * and returns the value that replaces them. It must be deterministic: if two clients resolved the same siblings to
- * different values, the conflict would never end. `checkResolver` of `@kvorum/client/testing` tests this. A resolver
- * must not modify the siblings. If it throws, nothing is written, and the caller gets a {@link ResolverError} with the
- * siblings; if the resolver throws {@link Undecided} to leave the conflict to a person, the caller gets a
- * {@link ConflictError}. A `KvorumError` that it throws reaches the caller unchanged.
+ * different values, writing those back would create a new conflict. `checkResolver` of `@kvorum/client/testing` tests
+ * this. A resolver must not modify the siblings. If it throws, nothing is written, and the caller gets a
+ * {@link ResolverError} with the siblings; if the resolver throws {@link Undecided} to leave the conflict to a person,
+ * the caller gets a {@link ConflictError}. A `KvorumError` that it throws reaches the caller unchanged.
  */
 export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<T>[]) => T;
 
@@ -21,8 +21,8 @@ export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<
 export interface History<T> {
   /**
    * The common ancestor: the value from which all siblings were made. It is undefined if it is not known, if the key
-   * had no value before, or if there are three or more siblings without a single common ancestor. Only JSON and text
-   * values have one.
+   * had no value before, if the codec rejects it, or if there are three or more siblings without a single common
+   * ancestor. Only JSON and text values have one.
    */
   readonly ancestor: { readonly value: T } | undefined;
 }

@@ -52,8 +52,8 @@ export const resolvers = {
   },
 
   /**
-   * Merges {@link Counter} values, and keeps all increments. Such a value grows with each process that counts, which a
-   * number with the merge rule `sum` does not.
+   * Merges {@link Counter} values, and keeps all increments. A `Counter` takes more space with each process that counts
+   * in it. To avoid that, use a plain number with the merge rule `sum`.
    */
   counter(): Resolver<Counter> {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => counter.merge(a, b));

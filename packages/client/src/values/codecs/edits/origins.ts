@@ -42,7 +42,7 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
     const origin = { reading, parent, step };
     origins.set(part, origin);
     if (isList(part)) return part.map((each, at) => noted(each, origin, at));
-    // The next line snapshots objects such as a Map only as a text, for comparisons. Copy a date as a real `Date`
+    // Objects such as a Map are kept only as a text, for comparisons (`Frozen`, below). Copy a date as a real `Date`
     // instead, because it may be a default value that a later write has to store.
     if (part instanceof Date) return new Date(part);
     if (!hasFields(part)) return new Frozen(printOf(part));

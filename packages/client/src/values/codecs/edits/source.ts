@@ -37,9 +37,10 @@ export interface Source {
    */
   readonly isLater?: boolean;
   /**
-   * Returns the paths that the bucket's merge rules and indexes name. A write must store the schema's defaults at those
-   * paths, because the nodes do not know the defaults. This costs a request, so it is called only if a value lacks a
-   * field that the schema adds. The list is empty if the token may not read the bucket's settings.
+   * Returns the paths at which a write must store the schema's defaults. Normally they are those that the bucket's
+   * merge rules and indexes name, because the nodes do not know the defaults. Finding them costs a request, so this
+   * function is called only if a value lacks a field that the schema adds. The list is empty if the token may not read
+   * the bucket's settings.
    */
   readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }
@@ -65,8 +66,8 @@ export function earlierThan(value: unknown, source: Source | undefined): Source[
 /**
  * Prepares a write that edits the stored values in a `Source`. It pairs each of them with the schema's output for it,
  * as the program has read it, so that the program's changes can be found by comparison. `next` is the value that the
- * program writes. Undefined if the schema rejects all the stored values: the program has then seen none of them, and
- * its write replaces them.
+ * program writes. Undefined if there is no stored value that the schema accepts. The write then keeps nothing of what
+ * is stored.
  */
 export function* basisOf(
   { bytes, value, earlier = [], siblings = [] }: Source,

@@ -1,8 +1,8 @@
 /**
- * With a schema, a program edits the value that a read shows, which is migrated and has its defaults. That value is the
- * edit's *start*, and may differ from the stored one. The change record must be computed from the start, or the
- * schema's additions would count as changes by the writer. So this file remembers the start for the bytes of each write
- * (I1190).
+ * A read through a schema may migrate the stored value and add defaults. The migrated value, with those defaults that
+ * the write stores, is an edit's *start*. The change record must be computed from the start, or the migration and the
+ * defaults would count as changes by the writer. So this file remembers, for the bytes of a write, how its start
+ * differs from the stored value (I1190).
  */
 import { defaultsIn, isNamed, keptIn, storable, withDefaults } from "./defaults.js";
 import type { Default, Pointer, Show } from "./defaults.js";
@@ -13,8 +13,8 @@ import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.j
 import { varyingAmong } from "./varying.js";
 
 /**
- * How a stored value differs from what the program got when it read that value, after migration and with the schema's
- * defaults. It is a pair of the two values, each reduced to the fields that differ, such as `[{}, { qty: 1 }]` for an
+ * How a stored value differs from the same value after migration, and with those of the schema's defaults that a write
+ * stores. It is a pair of the two values, each reduced to the fields that differ, such as `[{}, { qty: 1 }]` for an
  * added default. A write's change record is computed with it, so that this difference does not count as a change by the
  * writer.
  */
@@ -58,7 +58,8 @@ const starts = new WeakMap<Uint8Array, Start>();
 /**
  * Given the encoded result of an edit, returns how the value that the program started from (migrated, and with those of
  * the schema's defaults that the write stores) differed from the stored one. The write's change record needs this, so
- * that the difference does not count as a change by the writer. Undefined if they did not differ.
+ * that the difference does not count as a change by the writer. Undefined if no difference was remembered, as when
+ * there was none.
  */
 export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);

@@ -1,7 +1,7 @@
 /**
- * Generators in place of async functions, for code that calls a schema several times. Such code runs synchronously if
- * the schema does. A put has then encoded its value before it returns its promise, so the program may modify that value
- * at once.
+ * Generators in place of async functions, for code that calls a schema several times. Such code runs synchronously
+ * until it must wait for a promise, as of an asynchronous schema or a request. So a put can usually encode its value
+ * before it returns, and is not affected if the program then modifies that value.
  */
 
 export type Steps<T> = Generator<Promise<unknown>, T, unknown>;
