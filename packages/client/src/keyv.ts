@@ -10,8 +10,8 @@ export type { AdapterOptions };
 
 export interface KeyvKvorumOptions extends AdapterOptions {
   /**
-   * For Keyv 6: the text between the namespace and the key. Default: `::`, as in Keyv's own store. With `:`, the store
-   * finds the keys that Keyv 5 has written.
+   * For Keyv 6: the text between the namespace and the key. Default: `::`. With `:`, the store finds the keys that Keyv
+   * 5 has written.
    */
   readonly namespaceSeparator?: string | undefined;
 }
@@ -117,7 +117,8 @@ export class KeyvKvorum extends EventEmitter {
     try {
       return await this.#get(key);
     } catch (error) {
-      // Emit the error here, because Keyv 5 treats a rejected `get` as a cache miss, and reports it to no listener.
+      // Emit the error here, because by default Keyv 5 treats a rejected `get` as a cache miss, and reports it to no
+      // listener.
       if (this.#version !== 6) this.emit("error", error);
       throw error;
     }
@@ -196,8 +197,8 @@ export class KeyvKvorum extends EventEmitter {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
     const { name, namespace, isBare } = this.#placeOf(key);
     // The keys of the namespace `a:b` begin with the prefix of the namespace `a`, so a key alone does not always say
-    // which namespace it belongs to. The values of such a nested namespace therefore carry the namespace's name in
-    // their content type. So do values whose key has no namespace prefix (`isBare`).
+    // which namespace it belongs to. The values of such a nested namespace therefore carry a hash of the namespace's
+    // name in their content type. So do values whose key has no namespace prefix (`isBare`).
     const isNested = namespace?.includes(this.#ownSeparator) === true;
     const draft = draftOf(value, ttlMs, isBare || isNested ? markOf(namespace) : "");
     const unlessTaken = (old: Stored | undefined): typeof draft => {

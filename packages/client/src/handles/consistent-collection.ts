@@ -51,8 +51,9 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
 
 /**
  * What `tx.get`, `tx.put` and `tx.delete` of a transaction accept as a collection (the items under one key of an
- * ordered bucket). It has fewer members than `ConsistentCollection`, so an object of your own that wraps a collection
- * need not implement them all.
+ * ordered bucket). It has fewer members than `ConsistentCollection`, so that a wrapper of a collection need not declare
+ * methods such as `find`. Such a wrapper must copy or inherit the collection's own fields, as `{ ...collection }` does,
+ * because the transaction finds the bucket through them.
  */
 export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;

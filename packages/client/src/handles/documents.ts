@@ -120,10 +120,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of `initial`,
-   * or else undefined. If another write came first, `change` is called again, so it should have no side effects. If
-   * `change` throws on the current value, the call rejects with that error and writes nothing. The value keeps its
-   * expiry, unless `ttl` is given.
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the option
+   * `initial`. If another write comes between the update's read and its write, `change` is called again, so it should
+   * have no side effects. If `change` throws on the current value, the call rejects with that error and writes nothing.
+   * The value keeps its expiry, unless `ttl` is given.
    *
    * This is not a lock. During a network partition each side accepts writes, which are merged later.
    *

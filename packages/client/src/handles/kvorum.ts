@@ -68,7 +68,7 @@ export interface ConnectOptions extends ClientDefaults {
   /**
    * A name for this program, of 1-64 characters. It is stored with each version that the client writes
    * (`origin.writer`), so that whoever resolves a conflict can see who wrote each value. If `token` is a grant, which
-   * an application signs for one of its users, that user's ID is stored instead.
+   * an application signs for one of its users, that user's ID is stored instead, shortened to 64 characters.
    */
   readonly name?: string | undefined;
   /**
@@ -359,8 +359,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Lists the keys of all buckets that have several concurrent values, which a person or a program should resolve. The
-   * list comes from the nodes that can be reached, and may still have a key that was resolved a moment ago.
+   * Lists the keys that have several concurrent values, in all buckets. That includes documents whose values merge
+   * without a conflict. The list comes from the nodes that can be reached, and may still have a key that was resolved a
+   * moment ago.
    */
   conflicts(options: ListOptions = {}): AsyncGenerator<Conflict, void, undefined> {
     return conflictsOf(this.#transport, undefined, { timeout: this.#defaults.timeout, ...options });
@@ -427,8 +428,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /**
    * @internal Adds a Yjs provider, which keeps a Yjs document in sync with the cluster, to the client's list of open
    * editors. The client's `close` then saves the provider's changes and closes it. The returned function removes the
-   * provider from the list again. This is a method because the installed entry point `kvorum/yjs` shares no module with
-   * the client, and so cannot import that list.
+   * provider from the list again. It is a method so that the provider, which is in the separate entry point
+   * `kvorum/yjs`, can reach the list through the client object that it was given.
    */
   noteOpen(editor: OpenEditor): () => void {
     return this.#transport.state.editors.add(editor);
@@ -545,7 +546,7 @@ export function clientOptionsOf(options: ConnectOptions): ClientOptions {
   return {
     ...(name !== undefined && { name }),
     ...(token !== undefined && { token: typeof token === "function" ? token : token.trim() }),
-    // A JavaScript program may say "no TLS" with `false`.
+    // The type does not allow `tls: false`, but a JavaScript program may pass that to mean "no TLS".
     ...(tls !== undefined && (tls as unknown) !== false && { tls }),
     ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),
     ...(signal !== undefined && { signal }),

@@ -22,9 +22,9 @@ export const NO_OPTIONS = {} as const;
 export type Urgency = Pick<RawGetOptions, "isUrgent">;
 
 /**
- * A mutable version of a transport's options, so that the caller can set further fields in place. The objects are
- * created with every field, even if it is undefined. The alternative, `{ ...options, field }`, is slow in V8 if the
- * field is new, and can be half of a put's cost.
+ * A mutable version of a transport's options, so that the caller can set further fields in place. `readingOf` and
+ * `writingOf` create such objects with the fields that are set later already present, as undefined. The alternative,
+ * `{ ...options, field }`, is slow in V8 if the field is new, and once took half of a put's time in the client.
  */
 type Open<O> = { -readonly [K in keyof O]: O[K] };
 

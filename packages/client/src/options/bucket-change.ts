@@ -1,4 +1,4 @@
-/** The change that a program gives to `configure`. */
+/** Declares the argument of `kv.configure`, a change of a bucket's settings, and converts it into a request. */
 import {
   bucketEditProblem,
   type BucketConfig,
@@ -30,7 +30,7 @@ export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts
   readonly merge?: Readonly<Record<string, MergeRule | null>> | null | undefined;
   /**
    * Sets the indexes of these names, and keeps the others. `null` for a name removes its index, and `indexes: null`
-   * removes all indexes. An index whose definition stays the same is not rebuilt.
+   * removes all indexes. Setting an index to the definition that it already has does not rebuild it.
    */
   readonly indexes?: Readonly<Record<string, NonNullable<BucketConfig["indexes"]>[string] | null>> | null | undefined;
 };

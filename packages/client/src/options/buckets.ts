@@ -73,8 +73,8 @@ export interface KeysOptions extends ListOptions {
 export interface CursorOptions {
   /**
    * Continues the list after the result that had this `cursor`, even if that result has been deleted since. The list
-   * must have the same bucket, key, `prefix` and direction, or it fails with a ValidationError. `null` and `""` mean
-   * the first page.
+   * must have the same bucket, key, `prefix` and direction, and for a `find` the same indexed paths and `equal`, or it
+   * fails with a ValidationError. `null` and `""` mean the first page.
    */
   readonly cursor?: string | null | undefined;
 }

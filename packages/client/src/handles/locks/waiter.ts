@@ -10,8 +10,8 @@ import type { Found, LockKeys } from "./lock-keys.js";
 
 /**
  * A program that waits for a lock polls it with random pauses. Their upper bound starts at this many milliseconds, and
- * grows with the waiting time and the number of waiters ahead, up to `PAUSE_MAX_MS`. A waiter whose deadline is at most
- * this far away makes its last attempt.
+ * grows with the number of waiters ahead and with the time in which the lock's queue has not advanced, up to
+ * `PAUSE_MAX_MS`. A waiter whose deadline is at most this far away makes its last attempt.
  */
 const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
@@ -30,8 +30,9 @@ const STILL_SHARE = 0.2;
 const SHORT_WAIT_MS = 100;
 const QUEUE_TTL_SECONDS = 60;
 /**
- * The longest that a waiter waits, in milliseconds, for a request on the key that stores the lock's queue. That key may
- * have other replicas than the lock's own key, and their being down must not keep the waiter from the lock.
+ * The longest that a waiter waits at a time, in milliseconds, for a request on the key that stores the lock's queue.
+ * That key may have other replicas than the lock's own key, and their being down must not keep the waiter from the
+ * lock.
  */
 const QUEUE_PATIENCE_MS = 100;
 

@@ -8,8 +8,9 @@
 
 const RUNS_MAX = 16;
 /**
- * A transaction that has lost a race pauses before it runs its function again. The pauses shrink as it gets older, so
- * that it does not starve, and are shortest once it has used this fraction of its timeout.
+ * A transaction that keeps failing because others change the keys that it has read pauses before it runs its function
+ * again. The pauses shrink as it gets older, so that it does not starve, and are shortest once it has used this
+ * fraction of its timeout.
  */
 const URGENT = 0.5;
 

@@ -1,8 +1,8 @@
 /**
- * Queues the transactions of one client that use the same keys, first come first served. If they ran concurrently, all
- * but one would have to run again. A transaction's *turn* is the time in which it is first in the queues of all its
- * keys. No guarantee depends on this order, so a turn ends by itself after `TURN_MS`, and a function that hangs delays
- * the others only briefly.
+ * Queues the transactions of one client that use the same keys, first come first served. If they ran concurrently, the
+ * first to commit could change what the others have read, and make them run again. A transaction's *turn* is the time
+ * in which it is first in the queues of all its keys. No guarantee depends on this order, so a turn ends by itself
+ * after `TURN_MS`, and a function that hangs delays the others only briefly.
  */
 import { systemClock } from "../../base/system-clock.js";
 

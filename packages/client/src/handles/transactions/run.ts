@@ -91,9 +91,9 @@ export class Run implements Transaction {
   readonly named = new Map<string, Names>();
   /**
    * The items that the transaction's function has addressed both by the key alone and with the empty sort key. Both
-   * forms mean the same item, and share one entry in `#reads` and `#writes`, so the requests may contain only the first
-   * form. But a bucket that is not ordered must reject any sort key, so `finish` sends the second form in an extra
-   * request, which fails in such a bucket.
+   * forms mean the same item, and share one entry in `#reads` and `#writes`, so it is possible that no request contains
+   * the sort key. But a bucket that is not ordered must reject any sort key, so `finish` sends the empty sort key in an
+   * extra request, which fails in such a bucket.
    */
   readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
@@ -165,7 +165,8 @@ export class Run implements Transaction {
       for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
     } catch (error) {
       // If the values are too large for one request, skip the preloading, and let the function read them in several
-      // requests. `canBePreloaded` could not foresee that, because the earlier run had not received all of the values.
+      // requests. `canBePreloaded` could not foresee that if the earlier run had not received all of the values, or if
+      // they have grown since.
       if (!(error instanceof KvorumError && error.code === "too-large")) throw error;
     }
   }
@@ -243,9 +244,9 @@ export class Run implements Transaction {
   async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
     const { failed, results } = await send(operations);
     // If several keys have changed, take the one whose name sorts first, so that competing clients choose the same key,
-    // in whichever order they use the keys. The next run may reserve its keys, which makes other writers wait until it
-    // has committed. A hash of `contested` selects the member that grants this reservation, so the competing clients
-    // all ask the same member, which lets them go one after another.
+    // in whichever order they use the keys. The next run may reserve its keys, which makes other writers wait for its
+    // commit, for up to a second. A hash of `contested` selects the member that grants this reservation, so the
+    // competing clients all ask the same member, which lets them go one after another.
     this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
     return results;
   }
@@ -277,8 +278,8 @@ export class Run implements Transaction {
     this.end();
     if (this.#isUsedLate) refuse(ENDED);
     // The function may have addressed an item both by its key alone and with the empty sort key. Both mean the same
-    // item, so the requests may contain only the first form. But a bucket that is not ordered must reject any sort key
-    // (I436), so send a check of the item in the second form, which fails in such a bucket.
+    // item, so it is possible that no request has contained the sort key. But a bucket that is not ordered must reject
+    // any sort key (I436), so send a check of the item with the empty sort key, which fails in such a bucket.
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 

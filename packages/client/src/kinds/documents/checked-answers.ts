@@ -18,9 +18,9 @@ export type Answered = readonly (readonly [path: string, value: unknown])[];
 /**
  * Converts the values that the program has passed to `decide` to resolve conflicts (`answers`) from the form that the
  * schema shows into the form that is stored. A value that equals one of the conflicting values has the stored form
- * already. A new value is treated as an edit of what the document showed at its path, so that the stored fields which
- * the schema hides are kept. Two kinds of answers are passed on unchanged: `undefined`, which removes the path, and one
- * for a conflict over the order of a list's elements.
+ * already, because those are shown without the schema. A new value is treated as an edit of what the document showed at
+ * its path, so that the stored fields which the schema hides are kept. Two kinds of answers are passed on unchanged:
+ * `undefined`, which removes the path, and one for a conflict over the order of a list's elements.
  */
 export async function storedAnswers<T>(
   codec: Codec<T>,

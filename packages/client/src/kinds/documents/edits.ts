@@ -97,7 +97,8 @@ export class Editing<T> {
       ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
       : parsed.reason;
     const old = await steps.viewOf(read, deadline);
-    // The value to patch if the document is missing: the option `initial`, with the schema's defaults filled in.
+    // The value to patch if the document is missing: the option `initial`, or else `{}`, with the schema's defaults
+    // that the patch needs. It is undefined if there is neither an `initial` nor such a default.
     const firstValue = async (): Promise<Typed | undefined> =>
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
     // If possible, run the patch in the client, as an update, which writes exactly the value that the schema has

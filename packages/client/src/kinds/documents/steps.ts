@@ -56,9 +56,9 @@ export type Edited = WriteResult & { readonly after: ReadResult };
 
 interface Saving {
   /**
-   * What is being edited: the causal context of that value, and a state of the key that includes the versions which the
-   * context covers. The owner needs those versions to tell what the save, a background write of a document's editor,
-   * has changed.
+   * The value from which the edit started, given as its causal context and a state of the key that includes the
+   * versions which the context covers. The owner needs those versions to tell what the save, a background write of a
+   * document's editor, has changed.
    */
   readonly from: { readonly context: string; readonly read: ReadResult };
   readonly idempotencyKey: string;
@@ -166,9 +166,9 @@ export class DocumentSteps<T> implements Target<T> {
 
   /**
    * Sends one save of an editor, the object that keeps a document open and writes its changes in the background. The
-   * owner needs the edited state of the key to tell what the save has changed. With `isRecent`, that state was the
-   * newest a moment ago, so the owner probably still has it. The save is then sent without it, and sent again with it
-   * only if the owner responds with `not-found` (I1253). This first attempt is skipped if the save creates the
+   * owner needs the key's state from before the edit to tell what the save has changed. With `isRecent`, that state was
+   * the newest a moment ago, so the owner probably still has it. The save is then sent without it, and sent again with
+   * it only if the owner responds with `not-found` (I1253). This first attempt is skipped if the save creates the
    * document, or if the state is small and the web page is unloading, and so could not send a second request.
    */
   async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {

@@ -54,8 +54,8 @@ interface SentPatch {
   readonly idempotencyKey: string | undefined;
   /**
    * Writes `start`, the stored value (`old`) after the schema has migrated it or added defaults. It is called before
-   * the patch is sent, and only if the schema has changed something. The owner knows no schema, and would otherwise
-   * apply the patch to `old`.
+   * the patch is sent, and only if the schema has changed something. The owner does not know the program's schema, and
+   * would otherwise apply the patch to `old`.
    */
   readonly storeStart: (start: Typed) => Promise<unknown>;
 }

@@ -31,7 +31,10 @@ import { Versions, type Current } from "./versions.js";
 const lines = new UpdateLines();
 const NO_BYTES = new Uint8Array(0);
 
-/** One call of `update` on an eventually consistent bucket: its read, its write, and the coding of its value. */
+/**
+ * One call of `update` on an eventually consistent bucket: its read, its write, and the decoding and encoding of its
+ * value.
+ */
 export class BucketUpdate<T> implements Target<T>, Requests {
   readonly name: string;
   readonly transport: Transport;

@@ -28,8 +28,8 @@ export class UpdateReservation extends Reservation {
 
   /**
    * Writes the update's result, as a transaction with one operation. The preceding `read` has reserved the key, so that
-   * its other writers wait, and this write ends that reservation. It takes the same arguments as
-   * {@link Registers.write}.
+   * its other writers wait, and this write ends that reservation. An update calls it in place of
+   * {@link Registers.write}, with the same arguments.
    */
   async write(
     key: Key,

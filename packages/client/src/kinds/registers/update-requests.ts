@@ -8,8 +8,8 @@ import { UpdateReservation } from "./reservation.js";
 /**
  * After this many failed compare-and-sets, an update reserves its key, which makes all other writers wait from its read
  * until its write, for up to a second. The owner queues competing updates, so these can make an update fail twice: once
- * before it is queued, and once if the owner lets several queued updates read at the same time. Further failures are
- * due to puts and patches, which bypass that queue, and which only a reservation holds back.
+ * before it is queued, and once if the owner lets several queued updates read at the same time. Further failures
+ * suggest that the queue does not help, for example because puts and patches bypass it.
  */
 const LOSSES_TO_RESERVE = 3;
 
