@@ -27,7 +27,7 @@ export interface EmbeddedNode extends LinkedNode {
 
 /** A client that runs its own node. Its reads and writes go directly to that node's coordinator. */
 export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
-  /** The peer address at which members and clients reach this node; undefined if `open` was not given `listen`. */
+  /** The address at which this node listens for members and clients; undefined if `open` was not given `listen`. */
   readonly address: string | undefined;
   /** The HTTP address; undefined if the node does not serve HTTP. */
   readonly http: string | undefined;

@@ -7,8 +7,8 @@ import type { Exchange } from "./exchange.js";
 
 /**
  * Whether the request must first give this member time to fetch the metadata that it missed while it was down or
- * paused. Routes that need no permission or only `observe`, such as health checks, metrics and the cluster's status, do
- * not wait for that: an operator needs them most when the member can reach no other.
+ * paused. Routes that need `nothing` or only the permission `observe`, such as health checks, metrics and the cluster's
+ * status, are not held back here: an operator needs them most when the member can reach no other.
  */
 export function mustWait({ api }: Exchange, needs: Needs): boolean {
   return needs !== "nothing" && needs !== "observe" && !api.node.isCaughtUp();

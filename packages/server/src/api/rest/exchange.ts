@@ -107,7 +107,7 @@ export class Exchange extends HttpExchange<RestContext> {
    */
   caller: Caller = everyone;
   /**
-   * The bucket and key that the request is about, as text for people. The routes that read or write one key set it, and
+   * The bucket and key that the request is about, as text for people. The handlers of `/v1/kv/:bucket/:key` set it, and
    * the request's error messages then begin with it.
    */
   subject: string | undefined;

@@ -34,8 +34,8 @@ export interface QuorumParameters {
   readonly siblings: SiblingsAnswer;
   /**
    * Makes a document's PUT fail if the key has a version that the PUT's context does not cover, so that the client can
-   * redo its edit on the current document. Without `rebase`, the PUT is merged with that version. A retry is merged
-   * even with `rebase` if its earlier attempt may have taken effect.
+   * redo its edit on the current document. Without `rebase`, the PUT is merged with that version. A retry is normally
+   * merged even with `rebase` if its earlier attempt may have taken effect.
    */
   readonly rebase: boolean;
   /**
@@ -46,7 +46,7 @@ export interface QuorumParameters {
   readonly lostForMs: number | undefined;
   /**
    * If set, a document's write edits only the sibling with this dot, or the versions that descend from it, and leaves
-   * the other siblings in place. Otherwise it edits the merge of all siblings.
+   * the other siblings in place. If it is not set, or no such value is left, the write edits the merge of all siblings.
    */
   readonly only: string | undefined;
   readonly touch: boolean;

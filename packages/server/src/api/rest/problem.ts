@@ -6,7 +6,7 @@ import { abridged, type Failure, type FailureCode } from "@kvorum/core";
 import type { Answer } from "../../network/http/refusal.js";
 import { jsonBytes } from "../../values/json-pieces.js";
 
-/** The names of all errors. The node's failure codes keep their names here, and the others occur only over HTTP. */
+/** The names of all errors of the HTTP API: the node's failure codes, and those that the HTTP layer adds. */
 export type ProblemName =
   | FailureCode
   | "changed-since"
@@ -74,7 +74,7 @@ export function isServerProblem(name: string): boolean {
   return Object.hasOwn(problemKinds, name) && problemKinds[name as ProblemName].status >= 500;
 }
 
-/** An error for the client: a {@link Failure} of the node, or one of the problems that occur only over HTTP. */
+/** An error for the client: a {@link Failure} of the node, or an error that the HTTP layer raises itself. */
 export interface Problem extends Omit<Failure, "code"> {
   readonly code: ProblemName;
   /** The indexes of a transaction's operations whose condition has failed. */
@@ -105,8 +105,8 @@ export class ProblemError extends Error {
 
 /**
  * A rejection that may be wrong, because it rests only on this member not knowing of something, such as a new token or
- * table. If a handler throws it synchronously, the member fetches the latest metadata from a majority, and runs the
- * request once more (I520). So a handler may throw this only before it has done anything.
+ * table. If it is thrown synchronously and reaches `admit` in enter.ts, the member fetches the latest metadata from a
+ * majority, and runs the request once more (I520). So a handler may throw this only before it has done anything.
  */
 export class UnconfirmedRefusal extends ProblemError {}
 

@@ -102,7 +102,7 @@ function startOfPath(url: string): number {
 }
 
 function percentDecode(text: string): Uint8Array | undefined {
-  // All characters are ASCII, because Node's parser refuses others. So each character is one byte.
+  // Each character is one byte: Node.js allows only ASCII in a URL, and decodes a header as Latin-1.
   const bytes = new Uint8Array(text.length);
   let length = 0;
   for (let i = 0; i < text.length; i++) {

@@ -47,8 +47,8 @@ const EMPTY_MAX = 32;
 export class PieceStream extends EventEmitter {
   readonly connecting = false;
   /**
-   * The bytes of all binary messages so far, by which the network tells whether the connection is idle. Pongs do not
-   * count, so a client that only responds to pings counts as idle.
+   * The bytes of all binary messages received so far, by which `FrameConnection` tells whether the client is active.
+   * Pongs do not count, so responding to pings does not keep a connection from being closed as idle.
    */
   bytesRead = 0;
   /** If the stream has ended because the client violated the protocol or a limit, the description of that violation. */

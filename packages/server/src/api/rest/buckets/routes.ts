@@ -1,4 +1,4 @@
-/** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
+/** Buckets over HTTP: lists their names, reads and changes their settings, and empties or deletes them. */
 import {
   defaultBucketSettings,
   isTableBucket,

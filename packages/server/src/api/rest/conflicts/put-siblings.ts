@@ -67,7 +67,7 @@ export function putSiblings(exchange: Exchange, target: Target): void {
 
 /**
  * A 32-bit hash of the write's content, by which an idempotency key that is reused for another write is detected. It is
- * never 0, because the node takes 0 to match any write with the same idempotency key.
+ * never 0, because 0 stands for a call that has no such hash.
  */
 function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
   const add = (hash: bigint, { value, history, ...fields }: GivenVersion): bigint =>

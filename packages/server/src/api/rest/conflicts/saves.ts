@@ -1,7 +1,8 @@
 /**
- * Runs the requests to the route for resolving conflicts that save an edited document. Such a *save* is identified by
- * the random prefix that the API has put before the context of the read that it is based on (named-reads.ts). So it
- * applies once, however often it is sent (I1680). A save whose context has no such prefix does not come here.
+ * Handles a *save*, the write of an edited document, when it comes through `POST /v1/conflicts/:bucket/:key/resolve`. A
+ * save is identified by the random prefix that the API has put before the context of the read that it is based on
+ * (named-reads.ts). So it applies once, however often it is sent (I1680). A save whose context has no such prefix does
+ * not come here.
  */
 import { createHash } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";

@@ -24,9 +24,9 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
 }
 
 /**
- * Returns the function that computes the console's live count of conflicts in the cluster (I640). A count is expensive:
- * each member looks at all its keys with siblings, and merges those that have changed. So the last result is reused for
- * a while, which grows with the time that the count took and with the number of conflicts.
+ * Returns the function that computes the console's live count of conflicts in the cluster (I640). A count is expensive,
+ * because it covers all keys with siblings, and whether they merge. So the last result is reused for a while, which
+ * grows with the time that the count took and with the number of conflicts.
  */
 function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
   const { clock, log } = options;
@@ -75,8 +75,8 @@ function roundSecond(ms: number): number {
 }
 
 /**
- * The owners of each partition for the console, as indexes into one list of members. This takes about a tenth of the
- * bytes of `GET /v1/ring`, which repeats the names.
+ * The owners of each partition for the console, as indexes into one list of members. This is much shorter than the
+ * response to `GET /v1/ring`, which repeats the members' names for each partition.
  */
 function ringOf(node: NodeApi): object {
   const places = new Map<string, number>();

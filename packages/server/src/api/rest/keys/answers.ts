@@ -24,7 +24,7 @@ export function answerWrite(exchange: Exchange, done: PutDone, questions?: numbe
 
 /**
  * Responds to a write with `explain=true`, which asks for a trace of the replicas that were contacted. The trace needs
- * a body, so the status is 200 instead of the usual 204.
+ * a body, so the status is 200 even for a PUT or a DELETE, which otherwise get 204.
  */
 function answerTrace(exchange: Exchange, done: PutDone, headers: OutgoingHttpHeaders): void {
   const { context, version, needed, received, fallbacks, trace } = done;

@@ -25,8 +25,8 @@ export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
  */
 const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-urlencoded))\s*(?:;|$)/i;
 /**
- * The body of the response to a document's write if the key has no value afterwards. That occurs if the key was deleted
- * between a patch and its retry. It is `{}`, which is also what a patch takes a missing document to be.
+ * The body of the response to a document's write if the key has no value afterwards, as when it was deleted between a
+ * patch and its retry. It is `{}`, which is also what a patch by default takes a missing document to be.
  */
 const MISSING = Buffer.from("{}");
 
@@ -135,9 +135,10 @@ export async function questionsAfter(api: RestContext, bucket: string, done: Put
 }
 
 /**
- * Responds to a document's successful write. If the response shows the merged document, its context covers all the
- * key's versions. Otherwise it has only the write's own context: a client that got the wider one without seeing the
- * others' changes would undo them with its next write (I637).
+ * Responds to a document's successful write. A PUT that does not ask for the envelope (the JSON with all siblings) is
+ * not shown the merged document, and so gets only the write's own context. A client that got a wider one without seeing
+ * the others' changes would undo them with its next write (I637). All other responses have a context that covers all
+ * the key's versions.
  */
 async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
   const { api, request } = exchange;

@@ -73,9 +73,9 @@ export function writing(
   // if the client sent none, because the flag that marks a delete as a purge is stored with its idempotency key.
   const purge = isRegister(id) ? undefined : quorum.purge;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
-  // For a document's update (`rebase=true`), `document.attempt` is set if the client's attempt number does not settle
-  // whether an earlier attempt may have taken effect. The key's owner then asks the other owners. So the number is
-  // replaced by 1, or the owner would count the write as a retry on the client's word alone.
+  // For a document's update (`rebase=true`), `document.attempt` may tell the key's owner that this is the first
+  // attempt, or that it must ask the other owners about earlier ones. That then takes the place of the client's attempt
+  // number, so 1 is passed, which says nothing of a retry.
   const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
   const isSave = what.document?.action === "put";
   const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;

@@ -42,8 +42,8 @@ export interface MergeOrder {
    */
   readonly shows: "value" | "envelope" | "item";
   /**
-   * Set for an item of an eventually consistent DynamoDB table: all its versions, including deletes. The item that the
-   * DynamoDB API would return is computed from them.
+   * For an item of an eventually consistent DynamoDB table: all its versions, including deletes. The item that the
+   * DynamoDB API would return is computed from them. It is set only if `form` is `document` or `shows` is `item`.
    */
   readonly ofTable?: readonly Sibling[] | undefined;
 }

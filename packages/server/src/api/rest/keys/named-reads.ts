@@ -27,7 +27,8 @@ export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
 
 /**
  * Puts a new random prefix before the causal context `token`. The client sends it back with its next write, so that a
- * resend of that write can be recognized. An empty context, as in a strongly consistent bucket, stays empty.
+ * resend of that write can be recognized. No prefix is added to an empty context, as in a strongly consistent bucket,
+ * or while a member may run release 0.6.
  */
 export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
   return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);

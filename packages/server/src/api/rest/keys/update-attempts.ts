@@ -1,8 +1,8 @@
 /**
- * An update is a document's PUT with `rebase=true`, which is refused if the document has changed since its read. But a
- * retry is merged instead if an earlier attempt may have taken effect, because the change may be its own. This module
- * decides whether the client's attempt number is believed on that, or the key's owner must ask the other owners
- * (decision 106).
+ * An update is a document's PUT with `rebase=true`, which is refused if the document has changed since its read. But if
+ * an earlier attempt may have taken effect, a retry is normally merged instead, because the change may be its own. This
+ * module decides whether the client's attempt number is enough to assume such an attempt, or the key's owner must ask
+ * the other owners about it (decision 106).
  */
 import type { DocumentWrite } from "@kvorum/core";
 
@@ -28,13 +28,14 @@ export class UpdateAttempts {
 
   /**
    * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). If the document has
-   * changed since its read, the update is refused, unless an earlier attempt may have taken effect: then it is merged.
+   * changed since its read, the update is refused, unless an earlier attempt may have taken effect: then it is normally
+   * merged.
    *
-   * Undefined: the client's attempt number is above 1 and is believed, so an earlier attempt may have taken effect.
    * `first`: the client says that there was none, or the write has nothing by which a retry could be recognized.
-   * `unknown`: there may have been one. With these two, the key's owner must find out by itself.
+   * `unknown`: there may have been one, and the key's owner must find that out from the other owners. Undefined: the
+   * client's attempt number is above 1 and is believed, so an earlier attempt may have taken effect.
    *
-   * Clients also raise their attempt number after an error that had no effect. So if this node has seen the first
+   * Clients also raise their attempt number after an error that had no effect. So if this node remembers the first
    * attempt, it returns `unknown` for the later ones.
    */
   of({ idempotencyKey, readName, attempt }: Naming): DocumentWrite["attempt"] {

@@ -37,8 +37,8 @@ const NO_CONTEXT = new Uint8Array(0);
 const PRINTABLE = /^[\x20-\x7e]+$/;
 
 /**
- * Standard headers that Kvorum does not support on writes, each with the advice for the error. They are refused and not
- * ignored, because a client that sends them relies on their effect.
+ * Standard headers that are not supported on a key's PUT, PATCH or DELETE, or on a batch, each with the advice for the
+ * error. They are refused and not ignored, because a client that sends them relies on their effect.
  */
 const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
   ["content-range", "a value is written whole"],

@@ -1,7 +1,7 @@
 /**
  * The REST routes for DynamoDB tables. They tell the bucket and key under which an item is stored, read and write items
- * for `kvorum export` and `kvorum import`, and recreate a table for `kvorum restore`. They run the DynamoDB API's own
- * operations, so its rules hold. But they take an ordinary token, and that API's port need not be open.
+ * for `kvorum export` and `kvorum import`, and recreate a table for `kvorum restore`. They share their code with the
+ * DynamoDB API's operations, but take an ordinary token, and that API's port need not be open.
  */
 import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/model/errors.js";

@@ -1,6 +1,6 @@
 /**
- * Tokens over HTTP, for administrators: list, create and revoke them, and create the tokens with which new members join
- * (decision 50).
+ * Tokens over HTTP. Administrators list, create and revoke them, and create the tokens with which new members join
+ * (decision 50). Any caller can ask for its own name.
  */
 import { randomBytes } from "node:crypto";
 import {

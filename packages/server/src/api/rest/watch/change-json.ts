@@ -11,9 +11,9 @@ import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
 /**
- * A change of a key as JSON. For a document, each watcher gets its own random prefix in the causal context, by which a
- * resend of its next write is recognized (named-reads.ts). A large change is then a list of pieces, so that the
- * watchers share all but that prefix.
+ * A change of a key as JSON. With `siblings=document`, each watcher gets its own random prefix in the causal context,
+ * by which a resend of its next write is recognized (named-reads.ts). A large change is then a list of pieces, so that
+ * the watchers share all but that prefix.
  */
 export type ChangeJson = Printed | readonly Buffer[];
 type Printed = string | Buffer;

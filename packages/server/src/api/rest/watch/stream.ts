@@ -25,8 +25,8 @@ const RECONNECT_MS = 1_000;
 export class WatchStream extends Readable {
   #cursor = "";
   /**
-   * True until the next page of changes has been sent, while one is being fetched. It keeps `_read` from requesting a
-   * second page meanwhile. It starts as true, because the route fetches the first page.
+   * True from the request for a page of changes until that page has been pushed to the stream. It keeps `_read` from
+   * requesting a second page meanwhile. It starts as true, because the route fetches the first page.
    */
   #isBusy = true;
   #isOver = false;
