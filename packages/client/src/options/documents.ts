@@ -33,8 +33,8 @@ export interface Document<T> {
   /**
    * The causal context of this read. To save an edit of `value`, pass this context to `put`, or pass this whole result
    * as its option `base`. That keeps the changes that others have made since. Use a context for one such put only, and
-   * base the next put on the result of that one. The cluster recognizes a repeated put by its context, and rejects a
-   * different put with the same context.
+   * base the next put on the result of that one. Unless a put has an `idempotencyKey`, the cluster recognizes a repeat
+   * of it by its context for ten minutes, and rejects a different put with the same context.
    */
   readonly context: string;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */

@@ -35,7 +35,7 @@ const WARNINGS_MAX = 100;
 const warned = new Set<string>();
 
 /**
- * The fields, other than `context`, that the results of calls can have. A program may pass a result as the options of a
+ * The other fields that a call's result with a `context` can have. A program may pass a result as the options of a
  * write, in order to use its `context`, and these fields are then not rejected as unknown options.
  */
 const RESULT_FIELDS = "value json questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
@@ -134,12 +134,12 @@ function isConsistent(call: string): boolean {
 
 /**
  * Matches the names of options by which a program may mean to make a write conditional, such as `ifMatch` or `nx`. A
- * write that does not support such an option fails with an error that names the conditions which it does take.
+ * write that does not support such an option fails with an error that advises on the conditions to use instead.
  */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
 /**
  * The options that say which read a write is based on. An undefined value in them means that the read found nothing.
- * So, unlike other options, they are rejected by a call that does not support them even if their value is undefined.
+ * So, unlike other options, they are rejected by a write that does not support them even if their value is undefined.
  */
 const OF_READ = ["context", "base", "ifVersion"];
 

@@ -1,7 +1,7 @@
 /**
  * Checks the options of a call before the client sends anything. TypeScript catches most mistakes, but plain JavaScript
- * does not: without this check `w: 0` would be a write that no replica has to store, and a value that the protocol
- * cannot encode would break a connection that other calls share.
+ * does not: without this check `w: 0` would be sent as if `w` were not given, and a value that the protocol cannot
+ * encode would break a connection that other calls share.
  */
 import {
   expiresProblem,

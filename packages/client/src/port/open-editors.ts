@@ -40,8 +40,8 @@ export interface HeldSaves {
 export interface StoredSave {
   /**
    * The causal context on which an editor has based this save of a document. `context` is the one that the save has
-   * returned. If the same client has meanwhile deleted the document with a context that covers `from`, it deletes the
-   * saved version too, by using `context`. Otherwise that version would keep the document alive.
+   * returned. If the same client has meanwhile deleted the document without a context, or with one that covers `from`,
+   * it deletes the saved version too, by using `context`. Otherwise that version would keep the document alive.
    */
   readonly from: string;
   readonly context: Uint8Array;

@@ -1,7 +1,6 @@
 /**
  * The options and results of a transport's requests. They mirror the options of a bucket's calls, but durations are
- * plain numbers (seconds for `ttl`, otherwise milliseconds), and contexts are bytes. These types have a file of their
- * own, so that a program that imports them compiles without Node's types.
+ * plain numbers (seconds for `ttl`, otherwise milliseconds), and contexts are bytes.
  */
 import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./user-options.js";
@@ -11,8 +10,8 @@ import type { Bulk } from "../base/waits/call-window.js";
 
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   /**
-   * The timeout in milliseconds. It is sent with the request, and members stop working on the request when it has
-   * passed.
+   * The timeout in milliseconds. It is sent with the request, so that the member knows how long the client will wait
+   * for its response.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -103,10 +102,10 @@ export interface GetOptions
   extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Called before each retry of the read. If the read begins a read-modify-write update, the retry is sent as if that
-   * update had lost a race (`lostForMs` above 0), so the owner makes other updates of the key wait for its write. An
-   * update of a document notes that in this callback, because it must tell the owner to let them go on if it then has
-   * nothing to write.
+   * `RetryingTransport` calls this before it retries the read. If the read begins a read-modify-write update, the retry
+   * is sent as if that update had lost a race (`lostForMs` above 0), so the owner makes other updates of the key wait
+   * for its write. An update of a document notes that in this callback, because it must tell the owner to let them go
+   * on if it then has nothing to write.
    */
   readonly onRetry?: (() => void) | undefined;
 }
@@ -154,8 +153,9 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    */
   readonly own?: Uint8Array | undefined;
   /**
-   * The change record, which tells later merges what this write has changed. Empty bytes mean that the version is
-   * stored without one. If the field is undefined, the coordinator computes a change record where it can.
+   * The change record, which tells later merges what this write has changed. If the field is undefined, the coordinator
+   * computes one where it can, by comparing the value with the versions that the context covers. Empty bytes turn that
+   * comparison off.
    */
   readonly changes?: Uint8Array | undefined;
   /**
@@ -164,9 +164,10 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    */
   readonly rules?: MergeRules | undefined;
   /**
-   * Marks the write as a *touch*, which stores the same value again, normally to change its expiry. A concurrent delete
-   * of that value removes the touch too. The value also keeps its original timestamp, so it does not win over a newer,
-   * concurrent write. `touchOf` creates these bytes.
+   * Marks the write as a *touch*, which stores again what a read has found, to change its expiry or to replace siblings
+   * by their merged value. A concurrent delete of the versions that were read removes the touch too. The value also
+   * keeps the timestamp of the newest of them, so it does not win over a newer, concurrent write. `touchOf` creates
+   * these bytes.
    */
   readonly touch?: Uint8Array | undefined;
   /**
@@ -203,13 +204,16 @@ export interface WriteResult {
   readonly context: Uint8Array;
   /** The number of concurrent values (siblings) that the coordinator has for the key after the write. */
   readonly siblings: number;
-  /** For a strongly consistent key: the ID of the new version, which a later write can pass as `ifVersion`. */
+  /**
+   * For a strongly consistent key: the ID of the new version, which a later write can pass as `ifVersion`. A delete
+   * returns none.
+   */
   readonly version?: string | undefined;
-  /** After a patch: the new value. */
+  /** After a put with the option `patch`: the patched value. */
   readonly value?: Uint8Array | undefined;
   /**
-   * When the value expires, in milliseconds since the epoch. Patches and strongly consistent writes report it, but a
-   * plain put does not.
+   * When the value expires, in milliseconds since the epoch. Patches, puts with the option `document`, and strongly
+   * consistent writes report it, but a plain put does not.
    */
   readonly expires?: number | undefined;
   /** After a put with the option `document`: the key's new state with all its versions, as a read would return it. */

@@ -1,6 +1,7 @@
 /**
- * Publishes each request on a `diagnostics_channel`, at its start and at its end, except those of watches and
- * subscriptions. Without a subscriber this costs nothing (docs/reference/tracing.md).
+ * Publishes the requests of a program's calls on a `diagnostics_channel`, at their start and at their end, except those
+ * of watches and subscriptions. A request and its retries count as one. Without a subscriber this costs almost nothing
+ * (docs/reference/tracing.md).
  */
 import type { BucketEdit, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { tracer } from "#platform";

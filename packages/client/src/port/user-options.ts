@@ -5,7 +5,7 @@
 import type { IndexSetting, MergeRules, QuorumArg, Trace } from "@kvorum/core/client";
 import type { Duration } from "../base/durations.js";
 
-/** Options of every call. */
+/** The options that most calls take. */
 export interface CallOptions {
   /**
    * Aborts the call, which then rejects with the signal's reason. It does not undo anything: an aborted write may still
@@ -14,7 +14,9 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Milliseconds for the whole call including its retries. The default is the `timeout` with which the bucket was
-   * opened, or else that of `connect`. Without either it is 5,000, or more over a slow connection to a URL.
+   * opened, or else that of `connect`. Without either it is 5,000, or more over a slow connection to a URL. The default
+   * of a transaction is at least 30,000. In a list, the timeout applies to each page, and in a call such as `getMany`
+   * to each key.
    */
   readonly timeout?: Duration | undefined;
 }

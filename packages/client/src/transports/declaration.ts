@@ -60,7 +60,7 @@ export class Declarations {
   /**
    * Call this after this client has changed or deleted the bucket. Bucket objects that are opened from now on check
    * again whether the bucket has the merge rules and indexes that they declare. After a deletion, existing objects do
-   * so too.
+   * so too, at their next write or find.
    */
   forget(bucket: string, isDeleted = false): void {
     this.#byBucket.delete(bucket);
@@ -107,8 +107,8 @@ export class Declaration extends BucketKinds {
 
   /**
    * Whether a call can be sent without first calling {@link prepare}, which adds the declared rules and indexes to the
-   * bucket. A read needs `prepare` only if it is the first call, so that a read never recreates the settings of a
-   * deleted bucket.
+   * bucket. A read needs `prepare` only until that has checked the bucket's settings once, so that a read never
+   * recreates the settings of a deleted bucket.
    */
   isReady(need: Need): boolean {
     if (need === "read") return this.#life >= 0;
@@ -160,9 +160,10 @@ export class Declaration extends BucketKinds {
     const { model, transport } = this;
     const life = this.deletions();
     const isFirst = life !== this.#life;
-    // Choose how the members treat the declared rules and indexes. On first use, or after a failed attempt, the mode
-    // `add` adds whatever is missing. Later, a rule or an index that an operator has removed must stay removed, so the
-    // mode `restore` adds it only if the whole bucket was deleted. Only the members can tell those two causes apart.
+    // Choose how the members treat the declared rules and indexes. The mode `add` adds whatever is missing. It applies
+    // on first use, after this client has deleted the bucket, and after an `add` was refused. Otherwise the mode is
+    // `restore`, which adds a missing rule or index if the whole bucket was deleted, but not if an operator has removed
+    // it. Only the members can tell those two causes apart.
     const mode = isFirst || this.#refusal !== undefined ? "add" : "restore";
     let config = await transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch(unlessForbidden);
     // The program has opened a strongly consistent bucket, but the bucket is not one now, so it was deleted. Add

@@ -26,9 +26,9 @@ import { PreparingTransport } from "./preparing.js";
 import type { FindPage, FindQuery, Transport } from "../port/transport.js";
 
 /**
- * When a bucket is deleted and then written again, the client adds the merge rules that the program has declared once
- * more. If that fails, as during a network partition, it makes no new attempt for this long, so that not every write
- * waits for one to fail. Writes continue without the rules meanwhile.
+ * If a response suggests that someone else has deleted the bucket, the client adds the merge rules that the program has
+ * declared once more. If that fails, as during a network partition, the bucket object makes no new attempt for this
+ * long, so that not every write waits for one to fail. Writes continue without the rules meanwhile.
  */
 const RESTORE_PAUSE_MS = 30_000;
 
@@ -71,8 +71,8 @@ export class DeclaringTransport extends PreparingTransport {
    */
   async #putUnlessDisputed(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { document, patch, touch, contentType, signal, sloppy } = options;
-    // Three kinds of write are sent without a check, because another merge rule cannot distort them. One stores the
-    // same value again (`touch`). One has no bytes, such as a document's update that has changed nothing. And one
+    // Three kinds of write are sent without a check, because another merge rule cannot distort them. One stores again
+    // what a read has found (`touch`). One has no bytes, such as a document's update that has changed nothing. And one
     // resolves a conflict, where a person chooses a value that they have seen.
     if (touch !== undefined || value.length === 0 || document?.action === "decide")
       return this.inner.put(bucket, key, value, options);

@@ -1,7 +1,8 @@
 /**
  * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
- * when the client first uses it. If the bucket is deleted later, a write gives it that kind again. A read does not
- * recreate a strongly consistent bucket, except for a new watch of sort keys (I552).
+ * when the client first uses it. If someone deletes the bucket later, and a member therefore rejects a write, the
+ * client gives the bucket that kind again. A read does not recreate a strongly consistent bucket, except for a new
+ * watch of sort keys (I552).
  */
 import { KvorumError, TimeoutError } from "../base/errors.js";
 import { isPassing } from "../base/retryable.js";
@@ -31,9 +32,9 @@ export abstract class BucketKinds {
   protected abstract readonly kind: "consistent" | "ordered" | "as declared";
   protected readonly transport: Transport;
   /**
-   * The buckets that this client believes to be of the kind that the program has asked for, such as ordered or strongly
-   * consistent. The value says whether the token may read the bucket's settings, and so whether the client can check
-   * the kind again.
+   * The buckets for which this client has checked, or tried to set, the kind that the program has asked for, such as
+   * ordered or strongly consistent. Further calls skip that step. The value says whether the token may read the
+   * bucket's settings, and so whether the client can check the kind again.
    */
   protected readonly known = new Map<string, boolean>();
   /** The pending request for each bucket's settings, which concurrent calls share. */
@@ -50,18 +51,18 @@ export abstract class BucketKinds {
 
   /**
    * Gives the bucket the kind that the program has asked for, such as ordered, unless this client has used the bucket
-   * before (`used`). Reads call this instead of {@link ensure}, so that they do not recreate a bucket that someone has
-   * deleted since.
+   * before (`used`). Reads such as range queries call this instead of {@link ensure}, so that they do not recreate a
+   * bucket that someone has deleted since.
    */
   async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
   }
 
   /**
-   * Runs `work` once the bucket is of the kind that the program has asked for, such as strongly consistent. If that was
-   * only known from the cache, and a member rejects `work` because the bucket is of another kind, the bucket has
-   * probably been deleted. It is then created again, and `work` is repeated once. `isOrdered` says whether a bucket
-   * that this call creates should be ordered.
+   * Runs `work` after {@link ensure} has tried to give the bucket the kind that the program has asked for, such as
+   * strongly consistent. If that was done in an earlier call (`known`), and a member rejects `work` because the bucket
+   * is of another kind, the bucket has probably been deleted. It is then created again, and `work` is repeated once.
+   * `isOrdered` says whether a bucket that this call creates should be ordered.
    */
   using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
@@ -77,8 +78,8 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Resolves when the bucket is known to be of the kind that the program has asked for, such as ordered. If necessary,
-   * it calls `create` to check or change the bucket's settings, and rejects with the error of that.
+   * Calls `create`, which tries to give the bucket the kind that the program has asked for, such as ordered. It does
+   * nothing if that was done already (`known`). Concurrent calls share one `create`, and reject if it fails.
    */
   async ensure(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.has(bucket)) return;

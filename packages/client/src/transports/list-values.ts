@@ -46,8 +46,8 @@ function onlyValueIn(body: Uint8Array): RawSibling | undefined {
     const [only, another] = valued(decodeState(new Reader(nodeText, body)));
     return only === undefined || another !== undefined ? undefined : new RawSibling(only);
   } catch (error) {
-    // Return no value for a malformed state. The caller then reads this key with a get, whose error names the member
-    // that sent the state.
+    // Return no value for a malformed state. The caller then reads this key with a get of its own, instead of losing
+    // the whole page.
     if (error instanceof MalformedError) return undefined;
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
- * Generates an idempotency key (an operation ID) for each write to which the program has given none, so that members
- * recognize a retry (I72).
+ * Generates an idempotency key (an operation ID) for a put or a delete that has none, so that members recognize a retry
+ * (I72).
  */
 
 const ID_BYTES = 16;

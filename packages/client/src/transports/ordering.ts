@@ -1,6 +1,7 @@
 /**
  * Implements the option `ordered` of eventually consistent buckets, with which a key can have many items, sorted by
- * their sort keys. The first request for a bucket waits until that has been turned on in its settings (I992).
+ * their sort keys. The first request for a bucket waits while the client tries to turn that on in the bucket's settings
+ * (I992).
  */
 import { bucketCommand } from "@kvorum/core/client";
 import { warn } from "#platform";

@@ -1,7 +1,7 @@
 /**
  * Remembers the contexts of this client's own writes, so that a put without a context replaces those writes, and
  * nothing that others wrote (I110). A program that writes a key repeatedly thus leaves one version, and not a sibling
- * for each write. Strongly consistent keys and documents do not use this.
+ * for each write. A put of a strongly consistent key or of a document is never sent with a remembered context.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -24,9 +24,10 @@ interface OwnWrite {
 
 /**
  * A put without a context replaces this client's own earlier writes of the key. For that, it sends the context of the
- * latest one in the option `own`, or this empty one if the client remembers none. The coordinator then replaces only
- * the earlier writes that it has stored itself, which it recognizes by their operation IDs. A remembered context also
- * covers those that the coordinator has missed, for example while it was down.
+ * latest one in the option `own`, or this empty one if the client remembers none. With the empty one, the coordinator
+ * replaces only those earlier writes that are in its own copy of the key. It recognizes them by their operation IDs,
+ * the idempotency keys that this client has generated. A remembered context also covers those that the coordinator has
+ * missed, for example while it was down.
  */
 const NO_CONTEXT = new Uint8Array(0);
 

@@ -16,7 +16,7 @@ import type { Transport } from "../port/transport.js";
 
 /**
  * How many reads of a bulk call such as `getMany` may run in parallel until the first response shows how large the
- * values are. It is small, because each value may have 16 MiB.
+ * values are. It is small, because a cluster can be configured to allow values of up to 16 MiB.
  */
 const FIRST_READS = 2;
 /**

@@ -190,8 +190,8 @@ export class RetryingTransport extends TransportAround {
 
   /**
    * Waits until the limit on concurrent requests allows it, and then runs the request with retries. `options` must be a
-   * copy, because the first attempt's timeouts are written into it. The callers make that copy, because V8 is slow to
-   * copy objects of many different shapes at one place in the code.
+   * copy, because the first attempt's timeouts are written into it. The callers make that copy, so that one which adds
+   * options of its own copies only once.
    */
   #runWith<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
     const givenMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
@@ -299,8 +299,9 @@ function attemptMs({ grownMs }: CallTime, leftMs: number): number {
 
 /**
  * Shortens the timeout of a first attempt, for the read that begins a read-modify-write update (it has `lostForMs`) and
- * for requests on strongly consistent keys. All such requests for a key go to the same owner. If a network partition
- * cuts that owner off or its disk hangs, the short timeout lets the client soon try the next owner.
+ * for requests on strongly consistent keys. Except for a simple read, these requests normally go to the key's first
+ * owner. If a network partition cuts that owner off or its disk hangs, the short timeout lets the client soon try the
+ * next owner.
  */
 function firstAttemptMs({ consistent, lostForMs }: Asked, usualMs: number): number {
   if (lostForMs !== undefined) return Math.min(usualMs, TURN_WAIT_MS);

@@ -1,7 +1,7 @@
 /**
  * Finds a value to store from which the schema produces the program's edited value. A schema cannot be run backwards,
- * so this makes guesses, and checks each by running the schema. The first guess is right unless the schema changes the
- * shape of the value, for example by renaming a field.
+ * so this makes guesses, and checks each by running the schema. The first guess is normally right, unless the schema
+ * changes the shape of the value, for example by renaming a field.
  */
 import type { Checked, Form } from "./normal-form.js";
 import { Rebuilt, type Basis, type Reshaping } from "./rebuild.js";
