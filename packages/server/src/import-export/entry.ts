@@ -1,6 +1,6 @@
 /**
- * The types that pass from an import's input to the importer: a key to store, or the reason why a file or record is not
- * imported.
+ * The types that pass from an import's input to the importer: a key to store, the bucket's settings, or the reason why
+ * a file or record is not imported.
  */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange } from "@kvorum/core";
@@ -61,8 +61,8 @@ export function itemOf(read: ImportEntry | string, line: number): SourceItem {
 }
 
 /**
- * What an import reads. Items come in arrays, in the order of the input, because awaiting each of a million lines on
- * its own would take a third of the import's time.
+ * What an import reads. Items come in arrays, in the order of the input, because awaiting each of millions of lines on
+ * its own would slow the import down.
  */
 export type ImportSource = AsyncIterable<readonly SourceItem[]> | Iterable<readonly SourceItem[]>;
 

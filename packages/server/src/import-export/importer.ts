@@ -1,4 +1,4 @@
-/** The engine of `kvorum import`: stores many entries concurrently, and reports each one that was not stored. */
+/** The engine of `kvorum import`: stores many entries concurrently, and reports those that failed. */
 import { KvorumError, WriteWindow } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../terminal/exit.js";
@@ -25,8 +25,8 @@ export interface ImportOptions {
    */
   readonly concurrency?: number | undefined;
   /**
-   * Write without reading the key's causal context first. This saves a request for each key, but in a bucket that keeps
-   * siblings, an existing value stays as a sibling of the new one.
+   * Whether to write without reading the key's causal context first (`--blind`). That saves requests, but in a bucket
+   * that keeps siblings, an existing value stays as a sibling of the new one.
    */
   readonly blind: boolean;
   /**

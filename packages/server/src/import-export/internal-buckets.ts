@@ -1,4 +1,4 @@
-/** Keeps `import` and `restore` out of Kvorum's internal buckets (I1174). */
+/** Keeps `import` and `restore --bucket` out of Kvorum's internal buckets (I1174). */
 import { LOCKS_BUCKET } from "@kvorum/client/internal";
 import { isTableBucket, SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { usageError } from "../terminal/exit.js";

@@ -4,7 +4,7 @@
  * `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}` is a key with one value. The value is a text, or any
  * other JSON value, which is stored as JSON.
  *
- * `{"key","sort"?,"siblings":[…]}` is a key with several such values, each with its change record in `"history"`.
+ * `{"key","sort"?,"siblings":[…]}` is a key with several such values, which may have change records in `"history"`.
  *
  * `{"settings":{…}}` has the bucket's settings.
  */
@@ -86,9 +86,9 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 
 /**
  * The text to store for an imported JSON value: `written` is its text in the input, and `value` the parsed result. Its
- * white space is removed if it spans lines, or if that gives exactly what `JSON.stringify` prints. A value on one line
- * that `JSON.stringify` would spell differently, such as one with `10.0` or a very long number, is stored as written,
- * so that an export and an import keep its bytes. Either way, numbers keep their digits.
+ * white space and needless escapes are removed if it spans lines, or if that gives exactly what `JSON.stringify`
+ * prints. Any other value, such as one with `10.0` or a very long number, is stored as written, so that an export and
+ * an import keep its bytes. Either way, numbers keep their digits.
  */
 function storedJson(written: string, value: unknown): string {
   const printed = JSON.stringify(value);
@@ -181,8 +181,8 @@ export function jsonLine({ key, sort }: ItemKey, versions: readonly StoredValue[
 }
 
 /**
- * The JSON fields of one version, without the surrounding braces. A JSON value is copied as text, so that its numbers
- * keep their spelling.
+ * The JSON fields of one version, without the surrounding braces. A value that is written as JSON, and not as a quoted
+ * string, is copied as text, so that its numbers keep their spelling.
  */
 function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): string {
   const { value, encoding, contentType, expires = bucketHasTtl ? null : undefined } = version;

@@ -1,7 +1,7 @@
 /**
- * Reads and writes a bucket's keys in bulk over the peer protocol, directly at their owners. A large import lists the
- * bucket's keys once, and then writes new keys without first reading their causal context, because those reads would be
- * half of the work of loading an empty bucket.
+ * Reads and writes a bucket's keys in bulk over the peer protocol, directly at their owners. To replace a value in an
+ * eventually consistent bucket, a write must first read the key's causal context. A large import lists the bucket's
+ * keys once, so that it can skip that read for new keys.
  */
 import type { ItemKey, Key } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
@@ -28,7 +28,7 @@ import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from ".
 
 const CONNECT_MS = 2_000;
 /**
- * The timeout of one read or write, including its retries. It is long, so that an import or export outlasts a node's
+ * The timeout of one read or write, including its retries. It is long, so that an import or export can outlast a node's
  * restart.
  */
 const PATIENCE_MS = 20_000;
@@ -43,8 +43,8 @@ const LIST_MS = 10_000;
  */
 const FEW_KEYS = 1_000;
 /**
- * An import lists the bucket's existing keys so that it need not read a new key before it writes it. It gives that up
- * beyond this many keys, and keeps reading each key, which costs less in so large a bucket.
+ * An import lists the bucket's existing keys so that it need not read a new key before it writes it. To bound the cost
+ * of that listing, it gives up beyond this many keys, and keeps reading each key.
  */
 const LISTED_MAX = 500_000;
 
@@ -130,7 +130,8 @@ export class MemberStore implements BulkStore {
   /**
    * Adds an entry to a batch if that is safe, and returns whether it did. A batched write has no causal context, and
    * replaces nothing. So the bucket must be eventually consistent, and the key must be known to be new; with `blind`,
-   * it need only be new to this import. The value must also be small and in memory, and have no siblings and no expiry.
+   * it need only be new to this import. The value must also be small and in memory, have no siblings, and leave its
+   * expiry to the bucket's TTL setting.
    */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
     const { value, contentType, expires } = entry;

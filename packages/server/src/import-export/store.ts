@@ -1,6 +1,6 @@
 /**
- * The interface through which `import` stores keys and `export` reads them. It is implemented over the members' peer
- * ports (member-store.ts), and over one node's HTTP API (http-store.ts).
+ * The interface through which `import` and the live restore of a bucket store keys, and `export` reads them. It is
+ * implemented over the members' peer ports (member-store.ts), and over one node's HTTP API (http-store.ts).
  */
 import type { ItemKey } from "@kvorum/client";
 import type { ExportedVersion } from "../values/exported-versions.js";
@@ -59,8 +59,9 @@ export interface BulkStore {
   /** The number of retries so far, over all requests. */
   readonly retries: number;
   /**
-   * The keys whose siblings were stored without their change records, because one of the imported change records did
-   * not match its sibling's value. Without them, a merge reports every difference between the siblings as a conflict.
+   * The keys whose siblings were stored without their change records, because one of those in the input was missing, or
+   * did not belong to its sibling, as when the value was edited after the export. A merge of these siblings then cannot
+   * tell which of them changed a field.
    */
   readonly withoutHistory: readonly ItemKey[];
   /**
@@ -81,8 +82,8 @@ export interface BulkStore {
   /** Lists all keys with this prefix, or in an ordered bucket all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
   /**
-   * Reads all values of a key, the oldest first. If there are several, `withHistory` adds their change records, which
-   * are needed to merge them after an import.
+   * Reads all values of a key, the oldest first. If there are several, `withHistory` adds their change records, where
+   * those can help to merge them after an import.
    */
   read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]>;
   /**

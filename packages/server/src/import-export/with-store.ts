@@ -1,4 +1,4 @@
-/** Chooses how `import` and `export` reach the cluster. */
+/** Chooses whether the import, export or live restore of a bucket reaches the cluster by the peer protocol or HTTP. */
 import type { KvorumApi } from "../rest-client/api.js";
 import { HttpStore } from "./http-store.js";
 import { MemberStore } from "./member-store.js";

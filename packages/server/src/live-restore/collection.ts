@@ -68,8 +68,8 @@ export interface Collection {
   delete(keys: AsyncIterable<readonly Stored[]>, from: Described): Promise<void>;
   /**
    * The last step of a restore, after all keys are written. For a table, it turns the change stream on or off, and
-   * waits a while for the indexes to be built. A stream that was turned on earlier would report all restored items as
-   * new. For a bucket, it does nothing.
+   * waits a while for the indexes to be built. A stream is turned on only now, so that it does not report all restored
+   * items as new. For a bucket, this does nothing.
    */
   finish(wanted: Settings, say: (line: string) => void): Promise<void>;
 }

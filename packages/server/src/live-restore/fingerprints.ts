@@ -1,6 +1,6 @@
 /**
- * A hash table with a fingerprint of each key in a backup and of its values. The backup and the live bucket list their
- * keys in different orders, so a comparison must hold one of them in memory. A JavaScript `Map` holds at most 16
+ * A hash table with a fingerprint of each key in a backup and of its values. The backup and the live bucket may list
+ * their keys in different orders, so a comparison must hold one of them in memory. A JavaScript `Map` holds at most 16
  * million keys, so this table is a typed array, which needs 32 to 64 bytes for each key.
  */
 import { createHash } from "node:crypto";
@@ -85,7 +85,8 @@ function keyHash({ key, sort = "" }: ItemKey): number[] {
 
 /**
  * Hashes a key's values with their content types and expiries, to compare the backup's with the live ones. Timestamps,
- * writers and change records are left out, because a restored value gets new ones.
+ * writers and change records are left out, because a restore stores each value as a new write, and so they would
+ * differ.
  */
 function valuesHash(versions: readonly ExportedVersion[]): number[] {
   const parts = versions.map(({ value, encoding, contentType, expires }) => [value, encoding, contentType, expires]);

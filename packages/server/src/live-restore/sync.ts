@@ -14,7 +14,7 @@ import type { Collection, Described, Stored, WriteOptions } from "./collection.j
 import { Fingerprints, standings } from "./fingerprints.js";
 
 export interface Counts {
-  /** The number of keys that the backup has, and that the live bucket or table lacks. */
+  /** The number of the backup's keys that the live bucket or table lacks, or of all of them if it must be recreated. */
   added: number;
   /** The number of keys whose live values differ from those in the backup. Only `--replace` overwrites them. */
   overwritten: number;
@@ -141,9 +141,8 @@ export class Sync {
   }
 
   /**
-   * The first key that {@link apply} would write or delete, of those that `matches` accepts. It changes no data, so the
-   * caller can refuse a restore before it begins, if it would change keys that a link to another cluster makes
-   * read-only.
+   * Finds a key that {@link apply} would write or delete, and that `matches` accepts. It changes no data. The caller
+   * uses it to refuse a restore beforehand if that would change keys which a link to another cluster makes read-only.
    */
   async firstChange({ target, deleted }: Plan, matches: (key: string) => boolean): Promise<Stored | undefined> {
     const deletes = this.replaces && deleted > 0 && target ? [this.#surplus(target, this.#noCounts(), () => {})] : [];
@@ -211,8 +210,8 @@ export class Sync {
   }
 
   /**
-   * Lists the backup's keys through the temporary cluster that was started from it. It reads from all replicas, because
-   * a write with `w=1` may be on only one. That also makes every pass find the same values.
+   * Lists the backup's keys through the temporary cluster that was started from it. An eventually consistent bucket is
+   * read from all replicas, because a write with `w=1` may be on only one, and every pass must find the same values.
    */
   #sourcePages(): AsyncGenerator<readonly Stored[]> {
     return pagesOf(this.source.api, this.original, "all");

@@ -1,7 +1,7 @@
 /**
  * A marker in the live cluster's system bucket that a restore has begun and not finished (I972). With it, a repeated
- * command uses the same backup although newer ones have been taken, unless the user chooses another. If the target was
- * empty when the restore began, that command also needs no `--replace` for the keys that the target has by now.
+ * command uses the same backup although newer ones have been taken, unless the user chooses another. If the interrupted
+ * restore ran without `--replace`, the keys that it has written do not make the repeated command need that option.
  */
 import { SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { z } from "zod";
@@ -17,8 +17,8 @@ const note = z.object({
   cluster: z.string(),
   /**
    * Whether the interrupted restore had `--replace`. If it had not, the bucket or table was empty when it began, so the
-   * keys that it has now may all come from that restore. A repeated command then needs no `--replace`, which is
-   * otherwise required if there are keys.
+   * keys that it has now may all come from that restore. A repeated command with the same backup then needs no
+   * `--replace` for those keys, unless the bucket or table must be recreated.
    */
   replaces: z.boolean(),
 });

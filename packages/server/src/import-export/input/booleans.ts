@@ -1,4 +1,4 @@
-/** `--boolean`: turns a cell of a table into `true` or `false`. */
+/** `--boolean`: turns a cell of a CSV or TSV file into `true` or `false`. */
 
 /**
  * The cells that `--boolean` reads as true. They include the words that spreadsheets write in the most common

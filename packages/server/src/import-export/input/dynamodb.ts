@@ -30,7 +30,7 @@ function typeOf(value: unknown): string | undefined {
 /**
  * Converts an item's attributes to plain JSON text. DynamoDB returns them in any order, so they are sorted by name, and
  * equal items get the same order of fields.
- * @throws TypeError for an attribute that DynamoDB would not write
+ * @throws TypeError for an attribute without a known type tag, or whose content does not fit that type
  */
 export function plainJson(attributes: Fields): string {
   const names = Object.keys(attributes).toSorted();

@@ -29,8 +29,8 @@ export class JsonReader {
   #keyFields: readonly string[] = [];
   #sortFields: readonly string[] = [];
   /**
-   * The values of the DynamoDB items in the text of the current `push`, by key. Two different items with one key show
-   * that `--key` names only a part of the table's key.
+   * The values of the DynamoDB items in the text of the current `push`, by key. If two different items have one key,
+   * the input is refused, because `--key` probably names only a part of the table's key.
    */
   readonly #seen = new Map<string, string>();
 

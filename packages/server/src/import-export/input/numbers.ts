@@ -1,4 +1,4 @@
-/** `--numeric` and `--decimal`: turns a cell of a table into a JSON number with all its digits. */
+/** `--numeric` and `--decimal`: turns a cell of a CSV or TSV file into a JSON number with all its digits. */
 
 export type DecimalMark = "." | ",";
 

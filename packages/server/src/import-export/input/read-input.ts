@@ -12,7 +12,7 @@ import { textsOf } from "./texts.js";
 export interface InputOptions extends TypedColumns {
   /**
    * The fields that make up a record's key (`--key`); the whole record is then the value. Without any, records must
-   * have the form of an export, with the fields `key` and `value`.
+   * have the form of an export's lines, such as one with the fields `key` and `value`.
    */
   readonly key?: readonly string[] | undefined;
   /** The fields that make up a record's sort key. */

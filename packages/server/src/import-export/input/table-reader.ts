@@ -12,9 +12,9 @@ import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 import { numberOf, type DecimalMark } from "./numbers.js";
 
 /**
- * The delimiters that are tried to find the header of a CSV or TSV file. The one that splits the header into the most
- * cells wins, and in a tie the earlier one. So if the header has a space after each comma, `", "` is chosen, and the
- * spaces at the beginning of cells are then removed in all rows.
+ * The delimiters that are tried to find the header of a CSV or TSV file, unless its first line states one (`sep=;`).
+ * The one that splits the header into the most cells wins, and in a tie the earlier one. So if the header has a space
+ * after each comma, `", "` is chosen, and the spaces at the beginning of cells are then removed in all rows.
  */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
 /** How many rows are searched for the header, since titles and notes may stand above it. */

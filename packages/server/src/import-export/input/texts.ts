@@ -10,8 +10,8 @@ export interface TextPiece {
 }
 
 /**
- * Yields the input as text. It is read as UTF-16 if it begins with that encoding's byte order mark, or with two Latin
- * letters that each have a zero byte. Otherwise it is read in `encoding`.
+ * Yields the input as text. It is read as UTF-16 if it begins with that encoding's byte order mark, or if every second
+ * one of its first four bytes is zero, as in ASCII text that was saved as UTF-16. Otherwise it is read in `encoding`.
  * @throws InputError for bytes that are invalid in the chosen encoding. Guessing another one could store wrong
  * characters.
  */

@@ -41,9 +41,9 @@ export class TableStore {
 
   /**
    * Whether `name` is that of a DynamoDB table, of a bucket, or of both. The result is "bucket" if there is no such
-   * table, or the token may not see it. It is also "bucket" if too few members respond to look for the table, unless
-   * the list of buckets shows that none has the name. If the token may not list the buckets, "both" is reported as
-   * "table".
+   * table, or the token may not see it. If too few members respond to look for the table, the result is "bucket" too,
+   * but this throws if the list of buckets shows that none has the name. If the token may not list the buckets, "both"
+   * is reported as "table".
    */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {

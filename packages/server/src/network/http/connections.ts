@@ -156,8 +156,8 @@ export class Connections {
   /**
    * Prepares a shutdown: from now on each response closes its connection, so that clients move to other nodes. Resolves
    * when no request has begun for `quietMs`, or at the latest after {@link LEAVING_MAX} times as long. Requests that
-   * the metrics do not count, such as health checks, do not prolong that wait. Aborting `takenBack` returns to normal
-   * service, even after the promise has resolved.
+   * the metrics do not count, such as health checks, do not prolong that wait. Aborting `takenBack` ends the wait and
+   * undoes this call, even after the promise has resolved.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     this.#reasonsToLeave++;

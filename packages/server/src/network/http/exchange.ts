@@ -65,9 +65,9 @@ let nextId = 1;
 
 /**
  * Creates the exchange for a request, and runs its handler `step`. The handler waits until the responses to earlier
- * requests on this connection have been sent. A request for a single key then waits briefly to start together with
- * others. Finally, it may wait in the request queue, which limits how many requests begin in one turn of the event
- * loop.
+ * requests on this connection have been sent. A plain read or write of one key (`isGrouped`) then waits briefly to
+ * start together with others. Finally, it may wait in the request queue, which limits how many requests begin in one
+ * turn of the event loop.
  */
 export function begin<Api extends HttpContext, Exchange extends HttpExchange>(
   Kind: new (api: Api, arrival: Arrival, connection: Connection) => Exchange,
@@ -97,7 +97,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   readonly id: string;
   /**
    * How long the request has waited before its handler could do its work: in the process's queue of requests, and in
-   * further waits that an API adds here, such as that for cluster metadata. That time counts toward its timeout.
+   * further waits that the REST API adds here, such as that for cluster metadata. The REST API subtracts this time from
+   * the request's timeout.
    */
   waitedMs = 0;
   /**
@@ -309,7 +310,7 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
     if (bytes <= limits.valueBytesMax) return this.#runIfAdmitted(bytes, step);
-    // The DynamoDB API calls this twice for a compressed body, before and after it inflates that. The second
+    // The DynamoDB API may call this twice for a compressed body, before and after it inflates that. The second
     // reservation replaces the first.
     this.#turn?.release();
     this.#turn = new Reservation(bodies, {
@@ -330,7 +331,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   /**
    * For a request that reads many values: returns the object that reserves memory for them, and says when each read may
-   * begin. The memory is released when the response is sent. A request calls this at most once.
+   * begin. The memory is released when the response is sent. Call this at most once for a request, because only the
+   * last reservation is released.
    */
   reading(plan: ReadPlan): RequestReads {
     this.#reading = new RequestReads(this.api.reads, plan, () => this.#open && !this.request.socket.destroyed);

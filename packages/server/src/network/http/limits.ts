@@ -3,8 +3,8 @@ import { ampleMemory, limits, type MemoryLimits } from "@kvorum/core";
 
 export type HttpLimits = MemoryLimits & { readonly [Name in keyof typeof limits]: number } & {
   /**
-   * How many bytes of memory the HTTP connections from one IP address may hold together. They may hold more, but are
-   * then closed if connections from other addresses need the memory.
+   * The share of memory, in bytes, for the HTTP connections from one IP address together. They can exceed it, but may
+   * then be closed if connections from other addresses need the memory.
    */
   readonly httpShareBytesMax: number;
   /**

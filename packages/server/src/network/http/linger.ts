@@ -1,6 +1,6 @@
 /**
  * Responds to a request before its body has arrived, in such a way that the client receives the response. If a
- * connection is closed while unread data arrives, the kernel resets it, and the client loses the response (RFC 9112
+ * connection is closed while unread data arrives, the kernel resets it, and the client may lose the response (RFC 9112
  * §9.6). So the response is sent first, and then the rest of the body is read and dropped, up to a limit.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";

@@ -21,8 +21,8 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
   /**
    * Whether requests through a reverse proxy are accepted, which is the case if the node requires tokens or runs with
-   * `--insecure`. On any other node, a proxy would expose unprotected data to other machines. So it may reach only the
-   * health checks and the endpoint for links.
+   * `--insecure`. On any other node, a proxy would expose unprotected data to other machines, so its requests are
+   * accepted only for the health checks and the endpoint for links.
    */
   readonly allowsProxies?: () => boolean;
 }
@@ -87,8 +87,8 @@ export class Origins {
     if (this.#corsOrigins.has(origin)) return undefined;
     const site = headers["sec-fetch-site"];
     if (site === undefined || site === "same-origin") {
-      // A page is allowed if this node has served it. So is any request for the console's scripts, which are no secret,
-      // and which browsers load with an `Origin`.
+      // A page is allowed if this node has served it. The console's scripts (`/assets/`) are no secret, and browsers
+      // load them with an `Origin`, so for them it need not match `Host`.
       if (isOwn(origin, host) || route.startsWith("/assets/")) return undefined;
       // The origin differs from `Host`, but a proxy may have replaced `Host`, so the page may still be the node's own
       // console. The browser confirms that with `Sec-Fetch-Site`, but only over HTTPS and on loopback. Elsewhere the
@@ -137,7 +137,7 @@ export class Origins {
       "Access-Control-Allow-Methods": cors.methods,
       "Access-Control-Allow-Headers": [cors.requestHeaders, ...furtherHeaders(headers)].join(", "),
       "Access-Control-Max-Age": PREFLIGHT_SECONDS,
-      // Browsers require this header when a page from the internet sends a request to a private address.
+      // Some browsers ask for this permission when a page from the internet sends a request to a private address.
       ...(headers["access-control-request-private-network"] === "true" && {
         "Access-Control-Allow-Private-Network": "true",
       }),

@@ -19,8 +19,8 @@ export const OPEN_TO_PROXIES = /^\/(health\/|v1\/link$)/;
  * only from its own machine, which a proxy would undo.
  */
 export function refusalOfForwarded({ headers, httpVersion }: IncomingMessage): string | undefined {
-  // By default nginx adds none of the usual proxy headers. It can be recognized because it uses HTTP/1.0 and also sends
-  // `Connection: close`, which is redundant in that version.
+  // By default nginx adds none of the usual proxy headers. Where it forwards with HTTP/1.0, its traditional default, it
+  // can be recognized because it also sends `Connection: close`, which is redundant in that version.
   const isOfNginx = httpVersion === "1.0" && headers.connection === "close";
   const sign = isOfNginx ? "HTTP/1.0" : HEADERS.find((name) => headers[name] !== undefined);
   return (

@@ -33,8 +33,9 @@ export interface ReadPlan {
 }
 
 /**
- * Whether the next read may begin. `go`: it may, and must end with {@link RequestReads.got} or {@link
- * RequestReads.failed}. `full`: the response has reached its size limit. `no-room`: the node has no memory for it.
+ * Whether the next read may begin. `go`: it may, and counts as running until {@link RequestReads.got} or
+ * {@link RequestReads.failed} is called. `full`: the response has reached its size limit. `no-room`: the node has no
+ * memory for it, or the request has ended.
  */
 export type Turn = "go" | "full" | "no-room";
 
@@ -53,7 +54,10 @@ export class ReadRoom extends Room {
   }
 }
 
-/** Paces the reads of one request, so that their results fit into the memory that it has reserved. */
+/**
+ * Reserves memory for the reads of one request, and lets only as many run at once as its response is expected to have
+ * room for.
+ */
 export class RequestReads implements Applicant {
   #state: "new" | "waiting" | "reading" | "over" = "new";
   readonly #reservation: Reservation;
@@ -94,7 +98,7 @@ export class RequestReads implements Applicant {
   /**
    * Reports that a read has returned a value of `bytes` bytes, from which the size of later values is estimated.
    * `keptBytes` is the memory that the request keeps for that value, and `answerBytes` what it adds to the response.
-   * Returns false if there is no memory for it. The request must then drop the value, and no further read begins.
+   * Returns false if there is no memory for it. The value is then not counted, and no further read begins.
    */
   got(bytes: number, keptBytes = bytes, answerBytes = keptBytes): boolean {
     this.#arrivedBytes += bytes;

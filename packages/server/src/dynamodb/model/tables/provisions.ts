@@ -31,9 +31,9 @@ export function encryptionKeyAfter(
 }
 
 /**
- * The table's `SSEDescription`, which reports encryption at rest. Kvorum encrypts nothing itself. So this is undefined
- * unless the table has asked for encryption, and the operator has declared with `--dynamodb-provided` that the disks
- * are encrypted.
+ * The table's `SSEDescription`, which reports encryption at rest. Kvorum does not encrypt its data folder. So this is
+ * undefined unless the table has asked for encryption, and the operator has declared with `--dynamodb-provided` that
+ * the disks are encrypted.
  */
 export function describeEncryption(
   { encryptionKey: key }: Table,

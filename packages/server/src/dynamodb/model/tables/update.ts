@@ -72,8 +72,8 @@ function clashIn(request: UpdateTable): string | undefined {
 }
 
 /**
- * Whether the response to this UpdateTable shows the table as `UPDATING`. For all other changes, Amazon keeps it
- * `ACTIVE`.
+ * Whether the response to this UpdateTable shows the table as `UPDATING` instead of `ACTIVE`. As at Amazon, only
+ * changes of the billing mode, provisioned throughput, stream, table class or global indexes do that.
  */
 export function isUpdating(request: UpdateTable): boolean {
   const { BillingMode, ProvisionedThroughput, StreamSpecification, TableClass, GlobalSecondaryIndexUpdates } = request;

@@ -1,4 +1,4 @@
-/** DynamoDB's numbers: exact decimals of up to 38 digits, kept as plain text without needless zeros. */
+/** DynamoDB's numbers: exact decimals of up to 38 significant digits, kept as plain text without needless zeros. */
 import Big from "big.js";
 import { echo, invalid } from "../errors.js";
 import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../limits.js";
@@ -43,7 +43,7 @@ function lastNotZero(text: string): number {
 
 /**
  * Writes 0.`digits` × 10 ^ `point` without an exponent. The exponent is checked first, since `1e999999999` would fill
- * the memory. The library big.js could do this too, but takes seconds for an item full of long numbers.
+ * the memory. The library big.js could do this too, but is slower, which matters for an item full of long numbers.
  */
 function plain(digits: string, point: number): string {
   checkExponent(point - 1);
