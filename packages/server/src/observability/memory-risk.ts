@@ -8,7 +8,7 @@ const short = z.object({ isShort: z.literal(true), totalBytes: z.number(), avail
 
 /**
  * A warning for each member that is short of memory, by the member's name. Such a member is near its memory limit, or
- * has refused a request for lack of memory in the last minute. `reports` has each member's `MemoryReport` as JSON.
+ * has refused a large request for that reason in the last minute. `reports` has each member's `MemoryReport` as JSON.
  */
 export function memoryLines(reports: ReadonlyMap<string, string>): Map<string, string> {
   const lines = new Map<string, string>();

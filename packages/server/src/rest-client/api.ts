@@ -56,7 +56,7 @@ export class KvorumApi {
     readonly http: HttpClient,
     /**
      * The writer's name, which the server stores with the versions that are written through this object, so that a
-     * conflict shows who wrote what.
+     * conflict shows who wrote what. If the token is a grant, the server stores the grant's user instead.
      */
     readonly writer?: string,
   ) {}

@@ -43,7 +43,10 @@ export const neverConnected = new Set([
   "ECONNTIMEOUT",
 ]);
 
-/** Whether the client has rejected the server's TLS certificate. In that case the request was not sent. */
+/**
+ * Whether the error is about a TLS certificate, normally because the client has rejected the server's. The handshake
+ * has then failed, so the server has not received the request.
+ */
 export function isDistrusted({ code = "" }: NodeJS.ErrnoException): boolean {
   return /CERT|ISSUER|LEAF_SIGNATURE/.test(code);
 }

@@ -70,7 +70,7 @@ export class HttpClient {
     this.#member = member;
     this.#onWarning = onWarning;
     const secure = this.url.startsWith("https:");
-    // `node:https` is loaded only when it is needed, because loading it takes longer than most commands run.
+    // `node:https` is loaded only when it is needed, because loading it would slow down the start of every command.
     const https = secure ? process.getBuiltinModule("node:https") : undefined;
     const options = { keepAlive: true, maxSockets: connections };
     this.#agent =
@@ -95,8 +95,8 @@ export class HttpClient {
 
   /**
    * Sends a request and reads the whole response. If the server closed the kept-alive connection at that moment, a read
-   * is sent again; a write is not, because it may have arrived. If the connection is refused, or the host is unknown or
-   * has no route, the request goes to another member, provided that `findOther` finds one.
+   * is sent again; a write is not, because it may have arrived. If no connection can be opened, as when it is refused
+   * or the host is unknown, the request goes to another member, provided that `findOther` finds one.
    * @throws ConnectionError if no complete response arrives
    * @throws CliError if a 200 or 404 seems to come from a server that is not a node ({@link isForeign})
    */
@@ -222,8 +222,8 @@ export class HttpClient {
 const SILENCE_STEPS = 10;
 
 /**
- * Aborts a download if the server sends nothing for `silenceMs`. Time in which received bytes wait for our own reader
- * does not count, because the socket is paused then.
+ * Aborts a download if the server sends nothing for `silenceMs`. Time in which received bytes wait for the download's
+ * consumer does not count, because the socket may be paused then.
  */
 function endIfSilent(incoming: IncomingMessage, silenceMs: number): void {
   const { socket } = incoming;

@@ -40,8 +40,8 @@ function badParameter(detail: string): CliError {
 }
 
 /**
- * Encodes one segment of a path. `.` and `..` are valid keys, so their dots are encoded: otherwise the server or a
- * proxy would resolve them.
+ * Encodes one segment of a path. `.` and `..` are valid keys, so their dots are encoded too: in a URL, they would
+ * otherwise mean the current and the parent directory, and a proxy might resolve them.
  */
 export function segment(name: string): string {
   return name === "." || name === ".." ? name.replaceAll(".", "%2E") : encodeURIComponent(name);

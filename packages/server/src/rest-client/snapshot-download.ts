@@ -1,7 +1,8 @@
 /**
- * Downloads a member's snapshot for a backup, and resumes the same snapshot if the connection ends early. It may break,
- * or the member may close it because the backup command reads nothing while it uploads a file to the destination.
- * Starting over with a new snapshot would not do, since that would not be of the same moment as the other members'.
+ * Downloads a member's snapshot for a backup, and resumes the same snapshot if the connection ends early. The
+ * connection may break, or the member may close it because the backup command reads nothing while it uploads a file to
+ * the destination. Starting over with a new snapshot would not do, since that would not be of the same moment as the
+ * other members'.
  */
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";

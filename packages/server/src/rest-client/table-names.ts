@@ -99,8 +99,8 @@ export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
 }
 
 /**
- * The internal bucket that stores the items of the DynamoDB table `name`; undefined if there is no such table, or if
- * the token may not see it.
+ * The internal bucket that stores the items of the DynamoDB table `name`. Undefined after any error response but 503,
+ * as when there is no such table, or the token may not see it.
  * @throws CliError if the node responds with 503, as when it is overloaded or reaches no majority. A command would
  * otherwise take a table's name for that of an empty bucket.
  */

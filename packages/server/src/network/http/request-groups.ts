@@ -13,8 +13,8 @@ type GroupedWork = () => void;
 
 /**
  * A busy node briefly delays HTTP requests for single keys, to start them as a group that shares its messages to other
- * members. It does so only if it expects a group of at least `SIZE_MIN` requests, and stops waiting at `SIZE_MAX`. A
- * smaller group saves too little to be worth a wait, and a larger one saves no more.
+ * members. It does so only if it expects a group of at least `SIZE_MIN` requests, and never waits for more than
+ * `SIZE_MAX`. A smaller group saves too little to be worth a wait, and a larger one saves no more.
  */
 const SIZE_MIN = 4;
 const SIZE_MAX = 16;

@@ -31,9 +31,9 @@ export class Room {
     readonly bytesMax: number,
     readonly clock: Clock,
     /**
-     * Whether admitted requests are waiting for this node's CPU. Reserved memory that a request has not used for a
-     * while is normally given to others, but not while this is true, because admitting more requests would only fill
-     * the heap.
+     * Whether long work, such as parsing a request's body, is waiting for this node's CPU. Reserved memory that a
+     * request has not used for a while is normally given to others, but not while this is true, because admitting more
+     * requests would only fill the heap.
      */
     readonly isWorking = (): boolean => false,
   ) {}
@@ -124,9 +124,9 @@ export class Reservation {
   }
 
   /**
-   * Records that the request now holds `keptBytes` of data, and resizes the reservation to what it still expects to
-   * need. Beyond `keptBytes`, the reservation grows only into free memory, because {@link fits} lets the request fill
-   * it without a further check.
+   * Records that the request now holds `keptBytes` of data, and resizes the reservation to what it expects to need in
+   * total. Beyond `keptBytes`, the reservation grows only into free memory, because {@link fits} lets the request fill
+   * it without a further check. Once its time is up (`RESERVED_MS`), it is exactly `keptBytes`.
    */
   keep(keptBytes: number): void {
     const { room, applicant } = this;

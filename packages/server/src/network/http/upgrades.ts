@@ -22,8 +22,8 @@ export function takesUpgrade(request: IncomingMessage): boolean {
 }
 
 /**
- * The routes that accept a WebSocket. Others ignore an `Upgrade` header, because after an upgrade the HTTP server of
- * Node.js no longer manages the socket, and long responses rely on that.
+ * The routes that accept a WebSocket. Others ignore an `Upgrade` header, because their long responses need the HTTP
+ * server of Node.js to manage the socket, which it no longer does after an upgrade.
  */
 const UPGRADED_PATH = /^\/v1\/(?:link|client)(?:\?|$)/;
 

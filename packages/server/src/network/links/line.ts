@@ -42,9 +42,8 @@ export const SOCKET_OPTIONS = {
 } as const;
 
 /**
- * A link hands further frames to the package `ws` only while that holds fewer unwritten bytes than this. At the end
- * that has opened the WebSocket, `ws` copies each frame to mask it, so handing over the whole queue would double its
- * memory.
+ * A link hands further frames to the package `ws` only while that holds fewer unwritten bytes than this. `ws` copies a
+ * frame to compress or mask it, so handing over the whole queue could double its memory.
  */
 const WRITING_BYTES_MAX = 4 * linkLimits.frameBytesMax;
 /**
@@ -67,9 +66,9 @@ const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_
  */
 const PINGS = { max: 32, perMs: 10_000 };
 /**
- * A link's WebSocket that has unsent frames, and has completed none for this long, is closed. The time is long because,
- * on a slow network, the kernel accepts more bytes only after it has sent megabytes from its buffer. The check needs no
- * timer: it runs after each send, and heartbeats are sent regularly.
+ * A link's WebSocket is closed if it has unsent frames, and none of them has gone out for this long. The time is long
+ * because, on a slow network, the kernel accepts more bytes only after it has sent megabytes from its buffer. The check
+ * needs no timer: it runs after each send, and heartbeats are sent regularly.
  */
 const STALLED_MS = 5 * linkLimits.batchMs;
 const CLOSING_MS = 2_000;

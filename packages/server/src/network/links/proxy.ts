@@ -10,8 +10,8 @@ import { hostOf, isOnLoopback } from "./target.js";
 import { trustFor } from "./trust.js";
 
 /**
- * If a host name has several IP addresses, Node.js by default gives each only 250 ms to connect, which fails on
- * networks with a longer round trip. This allows 3 seconds.
+ * If a host name has several IP addresses, Node.js by default gives each but the last less than a second to connect,
+ * which fails on networks with a longer round trip. This allows 3 seconds.
  */
 export const CONNECT_OPTIONS = { autoSelectFamilyAttemptTimeout: 3_000 } as const;
 

@@ -1,5 +1,6 @@
 /**
- * Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none.
+ * Opens and accepts the WebSockets of a node's links to other sites. The package `ws` is loaded only when it is first
+ * needed, since most nodes have no link.
  */
 import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";

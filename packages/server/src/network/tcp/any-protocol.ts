@@ -30,8 +30,8 @@ export function headerOf(bytes: Buffer): FrameHeader | undefined {
 }
 
 /**
- * Encodes a `hello` or `refused` frame for a peer of another release, whose protocol version is `protocol`. All
- * releases can read these two messages, so only the version in the header is changed.
+ * Encodes a `hello` or `refused` frame for a peer of another release, whose protocol version is `protocol`. These two
+ * messages have the same form in all releases, so only the version in the header is changed.
  */
 export function frameIn(protocol: number, text: TextCodec, message: Hello | Refused): Uint8Array {
   const writer = new Writer(text);

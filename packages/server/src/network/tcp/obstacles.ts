@@ -24,7 +24,10 @@ type SocketError = NodeJS.ErrnoException & { readonly reason?: string };
 
 export class Obstacles {
   readonly #lines: Turns;
-  /** For each address, the last recorded reason why a connection to it failed. The newest entry is last. */
+  /**
+   * For each address, the last recorded reason why a connection to it failed. The newest entry is last. An entry is
+   * removed when the address refuses a connection, since the member is then simply down.
+   */
   readonly #reasons = new Map<Address, { readonly why: string; readonly atMs: number }>();
 
   constructor(

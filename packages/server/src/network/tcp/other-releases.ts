@@ -1,5 +1,5 @@
 /**
- * Tells the operator, and the other side, when a connection begins with a frame of a protocol version that this node
+ * Tells the operator, and the other side, when a connection begins with a greeting in a protocol version that this node
  * cannot read (decision 47).
  */
 import { isSpoken, PROTOCOL_VERSION, RELEASE, tooOld, type Clock, type Log, type TextCodec } from "@kvorum/core";
@@ -21,8 +21,8 @@ export class OtherReleases {
 
   /**
    * If `first`, the first bytes of a connection from `host`, are a greeting whose header has a protocol version that
-   * this node cannot read, returns a `refused` frame in that version. That is also logged, at most once a minute for
-   * each host. Otherwise returns undefined.
+   * this node cannot read, returns a `refused` frame in that version, and logs an error, which is rate-limited for each
+   * host. Otherwise returns undefined.
    */
   refusalFor(first: Buffer, host: string): Uint8Array | undefined {
     const header = headerOf(first);

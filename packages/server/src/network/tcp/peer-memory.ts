@@ -5,7 +5,7 @@
 import type { HeldMemory } from "@kvorum/client/internal";
 import { MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
-/** The bytes of memory that an open connection uses even while it has no buffered data. */
+/** The bytes of memory that an open connection is assumed to use even while it has no buffered data. */
 const CONNECTION_BYTES = 16 * 1024;
 /**
  * The fraction of the memory limit for the peer port's inbound connections that those from one IP address may hold,

@@ -1,14 +1,15 @@
 /**
  * Implements the core's `Network` interface over TCP. A node opens one connection to each address that it sends
  * requests to, and a second one for gossip if the first is congested. It accepts a limited number of connections from
- * others. Frames that are sent in the same turn of the event loop are written together.
+ * others. Frames that are sent in the same turn of the event loop are normally written together.
  *
  * Replies return on the connection of their request. So two nodes that ask each other have two connections, and each
  * can close and reopen its own when no replies arrive, without waiting for TCP to notice a dead connection.
  *
- * Byte arrays in a received message are slices of the buffer that the socket has read (at most 64 KiB), and keep that
- * whole buffer in memory. So an array must be copied if it is kept for longer than it takes to handle the message and
- * fsync its data. Copying every frame on arrival would cost more, as measurements showed, because only few are kept.
+ * If a frame arrives in one read of the socket, the byte arrays in its message are slices of that read's buffer (at
+ * most 64 KiB), and keep the whole buffer in memory. So an array must be copied if it is kept for longer than it takes
+ * to handle the message and fsync its data. Copying every frame on arrival would cost more, as measurements showed,
+ * because only few are kept.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import {
@@ -125,7 +126,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     this.#server = server;
     return new Promise((resolve, reject) => {
       const failed = (error: Error): void => {
-        // This server never emits "close", because it never listened. `close` would wait for that event forever.
+        // The server never began to listen, so it is forgotten. Otherwise `close` would never finish, because it waits
+        // until `#server` is undefined.
         this.#server = undefined;
         reject(error);
       };
@@ -213,8 +215,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       return this.#finishClose();
     }
     // Clients' requests that still wait in the request queue are passed to the node first, so that it can respond to
-    // them. On closing, each client is told the last request that this node has read, and cannot tell whether one up to
-    // that has taken effect if it gets no response.
+    // them. On closing, each client is told which requests this node has read, and those include the waiting ones.
+    // Without a response, the client could not tell whether they have taken effect.
     for (const requests of this.#clients.values()) requests.proceed();
     this.#whenClosed = [done];
     for (const session of this.#sessions.keys()) session.leave();

@@ -29,7 +29,10 @@ export type TransportLimits = Pick<
   readonly peerOverdraftBytesMax?: number;
 };
 
-/** The limits on the memory and the send queues of the peer protocol's connections, for a node's memory budget. */
+/**
+ * Derives the limits on the memory and the send queues of the peer protocol's connections from the node's memory
+ * budget.
+ */
 export function transportMemory({ peerBytesMax, peerQueueBytesMax }: MemoryLimits): Partial<TransportLimits> {
   const replyQueueBytesPause = Math.min(limits.replyQueueBytesPause, peerBytesMax / 4);
   return { peerBytesMax, peerQueueBytesMax, replyQueueBytesPause, peerOverdraftBytesMax: ampleMemory.peerBytesMax };

@@ -1,6 +1,6 @@
 /**
  * The connection to one address. It is opened when there is something to send. After a failed attempt there is a pause,
- * which becomes longer with each further failure.
+ * which doubles with each further failure, up to a limit.
  */
 import type { Address, Session } from "@kvorum/core";
 import type { PeerConnection } from "./peer-connection.js";
@@ -64,7 +64,10 @@ export class TcpPeer {
     return this.session === undefined && nowMs >= this.#notBeforeMs + this.limits.redialMaxMs * 10;
   }
 
-  /** Ends the pause after a failed attempt to connect. If the next attempt fails too, the pause after it is longer. */
+  /**
+   * Ends the current pause after a failed attempt to connect. The failures are still counted, so the backoff continues
+   * to grow if the next attempt fails too.
+   */
   endPause(nowMs: number): void {
     this.#notBeforeMs = Math.min(this.#notBeforeMs, nowMs);
   }
@@ -76,9 +79,10 @@ export class TcpPeer {
   }
 
   /**
-   * Records that the connection `session` has ended. Returns false if another one had replaced it already. If the other
-   * side has not accepted the greeting, this counts as a failed attempt, and a backoff begins: otherwise a node that is
-   * refused would reconnect in an endless loop. After any other connection, a new one may be opened immediately.
+   * Records that the connection `session` has ended. Does nothing, and returns false, unless it is this object's
+   * current connection. If the other side has not accepted the greeting, this counts as a failed attempt, and a backoff
+   * begins: otherwise a node that is refused would reconnect in an endless loop. After any other connection, a new one
+   * may be opened immediately.
    */
   leave(session: TcpSession, nowMs: number): boolean {
     if (this.session !== session) return false;

@@ -2,8 +2,8 @@
 import type { Clock } from "@kvorum/core";
 
 /**
- * The period within which a log message with the same cause (key) is written only once. Members and clients that fail
- * to connect retry every second or more often, and would otherwise flood the log.
+ * The period within which a log message with the same cause (key) is written only once. A member that fails to connect
+ * may retry every second or more often, and would otherwise flood the log.
  */
 const QUIET_MS = 60_000;
 

@@ -189,7 +189,7 @@ function isSame(a: Files, b: Files): boolean {
 
 /**
  * Validates a member's certificate, key and CA certificate, including by a trial handshake.
- * @throws Error if other members would not accept these files as this member's
+ * @throws Error if a member with the same CA certificate would not accept these files as this member's
  */
 async function checked(files: Files, { name, clock }: CertificatesOptions): Promise<Loaded> {
   const { pem, chain } = checkTls(files, USAGES, clock.wallMs());

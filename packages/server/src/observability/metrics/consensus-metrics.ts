@@ -1,6 +1,6 @@
 /**
- * The counters of strongly consistent buckets: how often writes and transactions contend for a key, and how often one
- * member takes over as proposer or coordinator from another.
+ * The counters of strongly consistent buckets, such as how often writes and transactions contend for a key, and how
+ * often one member takes over as proposer or coordinator from another.
  */
 import type { NodeStats } from "@kvorum/core";
 import type { MetricDefinition } from "./readings.js";

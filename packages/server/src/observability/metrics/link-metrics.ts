@@ -1,4 +1,4 @@
-/** The metrics of links to other sites. Every member has them, although only one member holds a link's connection. */
+/** The metrics of links to other sites. Every member has them, although normally only one holds a link's connection. */
 import { linkStates, type LinkView } from "@kvorum/core";
 import { Gauge, type Registry } from "prom-client";
 import type { MetricDefinition } from "./readings.js";

@@ -60,8 +60,8 @@ const SIBLINGS = [1, 2, 3, 4, 5, 7, 10, 25, 50, 100, 256];
 export class NodeMetrics {
   readonly registry = new Registry();
   /**
-   * Finds the most requested keys, from the reads and writes of single keys that the APIs report to it. Puts that the
-   * typed client sends as one batch are not reported.
+   * Finds the most requested keys, from the reads and writes of single keys that the APIs report to it. Requests of the
+   * DynamoDB API, and puts that the typed client sends as one batch, are not reported.
    */
   readonly hotKeys = new HotKeys(systemClock);
   /**

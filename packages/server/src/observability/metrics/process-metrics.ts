@@ -2,7 +2,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { collectDefaultMetrics, type Gauge, type Registry } from "prom-client";
 
-/** prom-client's timer for the event loop's delay cannot be turned off, so it gets an interval of 24 days. */
+/** prom-client's timer for the event loop's delay cannot be turned off, so it gets an interval of almost 25 days. */
 const NEVER_MS = 2 ** 31 - 1;
 const SAMPLE_MS = 100;
 const NANOS_PER_SECOND = 1e9;

@@ -46,8 +46,8 @@ export class RequestMeter {
         // `send-again` asks the client to repeat the request, so only the repetition is counted.
         if (answer.kind === "send-again") return link.reply(id, answer);
         const failure = answer.kind === "failed" ? answer.failure : undefined;
-        // Each value that a batch has stored counts as one put. Its other values are not counted here. The client sends
-        // those that were certainly not stored again as single puts, which are counted then.
+        // Each value that a batch has stored counts as one put. Its other values are not counted here. If the client
+        // resends one of those as a single put, it is counted then.
         const puts =
           answer.kind === "client-puts-said" ? answer.results.filter((result) => result === "stored").length : 1;
         for (let put = 0; put < puts; put++)
@@ -58,8 +58,8 @@ export class RequestMeter {
   }
 
   /**
-   * Wraps an embedded node's API so that its reads, writes, queries and changes of buckets are counted in the metrics.
-   * Other calls, such as watches, are passed on uncounted.
+   * Wraps an embedded node's API so that the metrics count its reads and writes of keys, transactions, queries, and
+   * changes of buckets. Other calls, such as watches and reads of a bucket's settings, are passed on uncounted.
    */
   api(api: EmbeddedApi): EmbeddedApi {
     const counted = <T>(operation: Operation, reply: Reply<T>): Reply<T> => {

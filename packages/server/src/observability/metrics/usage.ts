@@ -13,7 +13,7 @@ export interface Usage {
   readonly upMs: number;
   readonly storedBytes: number | null;
   readonly disk: { readonly size: number; readonly free: number } | null;
-  /** The CPU use of the whole process during the last `LOOK_MS`, in cores: 1 is one core at full load. */
+  /** The CPU use of the whole process between the last two measurements, in cores: 1 is one core at full load. */
   readonly processor: number | null;
 }
 

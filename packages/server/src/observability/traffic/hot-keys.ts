@@ -19,7 +19,7 @@ const COUNTED_A_SECOND = 250;
  * load.
  */
 const ADAPT_AFTER = 1_000;
-/** A key with a smaller share of the node's reads and writes of single keys is not reported as hot. */
+/** A key with a smaller share of the sampled reads and writes is not reported as hot. */
 const SHARE_MIN = 0.001;
 
 interface Counter {
@@ -34,12 +34,12 @@ export interface HotKey {
   /** The key's reads and writes per second, estimated from the sampled requests. */
   readonly reads: number;
   readonly writes: number;
-  /** This key's fraction of all reads and writes of single keys, from 0 to 1. */
+  /** This key's fraction of the sampled reads and writes, from 0 to 1. */
   readonly share: number;
 }
 
 export interface HotKeyReport {
-  /** All reads and writes of single keys per second on this node, estimated from the sampled requests. */
+  /** The reads and writes per second that were reported to {@link HotKeys}, for all keys, estimated from a sample. */
   readonly requests: number;
   /** The most requested keys, in descending order. */
   readonly keys: readonly HotKey[];
@@ -48,7 +48,7 @@ export interface HotKeyReport {
 export class HotKeys {
   /**
    * Only a sample of the requests is counted. Each request lowers this number, and the one that brings it to 0 is
-   * counted. It stands for `#stride` requests, the mean gap between two samples.
+   * counted. That request stands for `#stride` requests, the mean gap between two samples.
    */
   #skip = 1;
   #stride = 1;

@@ -93,9 +93,9 @@ const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
  */
 const FREE_AGAIN_MS = 1_000;
 /**
- * After a request was refused for lack of memory, the node's reports show a shortage for this long, because the memory
- * in use can rise and fall within a second. A refusal is logged only if there was none for this long. A node near its
- * limit also collects garbage at this interval, even if it is idle.
+ * After the gauge has refused a large request, the node's reports show a shortage of memory for this long, because the
+ * memory in use can rise and fall within a second. A refusal is logged only if there was none for this long. A node
+ * near its limit also collects garbage at this interval, even if it is idle.
  */
 const SHOWN_MS = 60_000;
 
@@ -211,7 +211,7 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Whether the node is near its memory limit, or has refused a request for lack of memory in the last `BUSY_MS`.
+   * Whether the node is near its memory limit, or the gauge has refused a large request in the last `BUSY_MS`.
    * Background work then slows down. Freed memory that the allocator has kept is not counted as in use here, or the
    * node would seem near its limit forever after one flood of large requests.
    */
