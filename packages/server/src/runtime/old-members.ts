@@ -14,8 +14,8 @@ import type { Certificates } from "../network/tls/certificates.js";
 const ANSWER_MS = 2_000;
 /**
  * A starting node checks whether other members run a release that is too old, by sending them a greeting (the peer
- * protocol's handshake). The first one uses this protocol version, which old nodes can read too, so that their response
- * names their cluster and their version.
+ * protocol's handshake). The first greeting to each uses this protocol version, which old nodes can read too, so that
+ * their response names their cluster and their version.
  */
 const COMMON_PROTOCOL = 2;
 

@@ -23,7 +23,7 @@ export interface OpenOptions extends NodeOptions, ClientDefaults {
   readonly token?: string | undefined;
   /**
    * Receives the events that `kvorum start` writes to its log, such as members that are down, slow requests and a wrong
-   * clock. Without it the node logs nothing.
+   * clock. Without it the node logs nothing, but a link that has stopped replicating causes a process warning.
    */
   readonly log?: Log | undefined;
   /**

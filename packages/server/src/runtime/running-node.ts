@@ -44,16 +44,16 @@ export interface RunningNode {
    */
   readonly built: Promise<void>;
   /**
-   * Stops the node. If its configuration has a `drainMs`, it first reports that it is not ready, and waits for clients
-   * to go to other nodes. Then it refuses new requests, gives running ones a limited time to finish, and closes
-   * everything.
+   * Stops the node. If its configuration has a `drainMs` and it has not left its cluster, it first reports that it is
+   * not ready, and waits for clients to go to other nodes. Then it refuses new requests, gives running ones a limited
+   * time to finish, and closes everything.
    */
   stop(): Promise<void>;
   /** Resolves with the reason if the node cannot continue. */
   readonly failed: Promise<Error>;
   /**
    * Resolves when the node has left its cluster, as an operator asked, and has given its data to the others. It does
-   * not stop by itself: its owner must call `stop`.
+   * not stop by itself: the code that started it must call `stop`.
    */
   readonly departed: Promise<"departed">;
 }

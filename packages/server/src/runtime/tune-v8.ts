@@ -50,8 +50,8 @@ export function tuneV8(budgetBytes: number): void {
 }
 
 /**
- * The options for a garbage collection that returns the heap's empty pages to the system. After an ordinary one, V8
- * keeps up to 100 MiB of them.
+ * The options for a garbage collection that returns the heap's empty pages to the system. After an ordinary one, V8 may
+ * keep many of them.
  */
 const RETURNING_PAGES = { type: "major", execution: "sync", flavor: "last-resort" } as const;
 

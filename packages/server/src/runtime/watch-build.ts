@@ -7,8 +7,8 @@ import { Signal } from "./promises.js";
 
 const LOOK_MS = { starting: 10, running: 1_000 };
 /**
- * While the node builds its sorted index or a secondary index, the progress is logged after `first` milliseconds, and
- * then every `further`. A build that ends sooner, like that for a new table, logs no progress.
+ * While the node builds its sorted index or a secondary index, the progress is logged after `first` milliseconds at the
+ * earliest, and then about every `further`. A build that ends sooner, like that for a new table, logs no progress.
  */
 const TELL_MS = { first: 500, further: 5_000 };
 const NO_ROOM =

@@ -1,6 +1,6 @@
 /**
- * Reports when this process has run out of file descriptors. Nothing else would show it: the system refuses new
- * connections without telling the process, and the existing ones keep working.
+ * Reports when this process has run out of file descriptors. That could otherwise go unnoticed: new connections are
+ * dropped or left waiting without an error in this process, and the existing ones keep working.
  */
 import { close, open } from "node:fs";
 import { devNull } from "node:os";

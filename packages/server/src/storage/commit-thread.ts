@@ -8,7 +8,7 @@ import { NO_SUCH_PATH, type Pinned } from "./data-folder/pinned.js";
 
 /**
  * The thread that appends to the log and fsyncs it is started only after this many commits, which use Node's thread
- * pool. So tools and short-lived stores, which commit less often, start no thread.
+ * pool. So a store that is opened for only a few writes starts no thread.
  */
 const START_AFTER_COMMITS = 32;
 /**

@@ -53,16 +53,14 @@ const DAMAGED: ReadOutcome = { kind: "damaged" };
 /** Loads the package `lmdb` on demand. It is an optional dependency, because it contains native code. */
 export const loadLmdb = (): Promise<typeof import("lmdb")> => import("lmdb");
 
-/**
- * Opens the store in a folder. Rejects with LMDB's error if its files cannot be opened or belong to another program.
- */
+/** Opens the store in a folder. Rejects with LMDB's error if its files cannot be opened. */
 export async function openLmdb(options: LmdbOptions): Promise<Storage> {
   const { open } = await loadLmdb();
   const path = resolve(options.path);
   await makePrivateFolder(path);
   const db = open<Uint8Array, Buffer>({
     path,
-    // Without this option, lmdb takes a path with a dot for the name of a file.
+    // Without this option, lmdb takes a path whose last part has an extension for a file, and not for a folder.
     noSubdir: false,
     encoding: "binary",
     keyEncoding: "binary",

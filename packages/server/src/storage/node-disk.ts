@@ -120,8 +120,8 @@ export class NodeDisk implements Disk {
   }
 
   lock(done: (unlock: Unlock | undefined) => void): void {
-    // This locks the log's own folder. A node's data folder has a lock already, but tools and tests open a log without
-    // a data folder.
+    // This locks the log's own folder. A node's data folder has a lock already, but a log can also be opened without a
+    // data folder, as tests do.
     lockFile(this.#path(LOCK_FILE), true).then(
       (unlock) => done(unlock && ((unlocked) => void this.#thread.stop().then(unlock, unlock).finally(unlocked))),
       () => done(undefined),
@@ -143,7 +143,7 @@ export class NodeDisk implements Disk {
 
 /**
  * A flush also checks whether its file was deleted, since an fsync would succeed anyway. It does so only if the last
- * check is at least this old, because a check costs a third as much as the flush.
+ * check is at least this old, because each check costs a further system call.
  */
 const CHECK_MS = 100;
 
@@ -228,8 +228,8 @@ class NodeFile implements DiskFile {
   #flushData(done: Done): void {
     let isFailed = false;
     let running = 2;
-    // A failed fsync is always reported as `failed`, and never as a full disk, after which the store would go on
-    // writing. It is unknown which earlier writes are on disk.
+    // A failed fsync of a file is reported as `failed` even if the disk was only full. After `full` the store would go
+    // on writing, although it is unknown which earlier writes are on disk.
     const ended = (hasFailed: boolean): void => {
       isFailed ||= hasFailed;
       if (--running === 0) done(isFailed ? "failed" : undefined);

@@ -27,8 +27,8 @@ export interface LogStorageOptions {
   readonly path: string;
   readonly primitives: Primitives;
   /**
-   * Whether an existing log opens even if the disk has no space for the writes of its recovery. It then serves reads,
-   * and accepts writes as soon as there is space.
+   * Whether an existing log may open even if the disk has no space for the writes of its recovery, provided that reads
+   * are correct without them. It then serves reads, and accepts writes as soon as there is space.
    */
   readonly opensWhenFull?: boolean;
   /** Sizes that replace the defaults. A node passes the sizes from its memory budget, and tests pass small ones. */
@@ -43,8 +43,8 @@ export interface LogStorageOptions {
 }
 
 /**
- * Opens the log in the folder `path`, which it creates if need be. If the log is locked, its disk has failed, or its
- * disk is full and `opensWhenFull` is not set, it rejects with an error that says what an operator can do.
+ * Opens the log in the folder `path`, which it creates if need be. If the log is locked, or its disk has failed or is
+ * too full to open it (see `opensWhenFull`), it rejects with an error that says what an operator can do.
  */
 export async function openLogStorage(given: LogStorageOptions): Promise<LogStorage> {
   const { path, primitives, sizes, onTruncated, opensWhenFull = false } = given;

@@ -16,8 +16,8 @@ export interface OpenedStorage {
   readonly releaseCache?: (() => void) | undefined;
   /**
    * How many times the log has truncated one of its files. An incremental backup leaves out bytes that its destination
-   * has already, and stops trusting that comparison when this number changes: only a truncation lets written bytes
-   * change.
+   * has already, and stops trusting that comparison when this number changes: only a truncation lets the written bytes
+   * of a segment change.
    */
   readonly truncations?: (() => number) | undefined;
 }

@@ -5,8 +5,8 @@
 
 /**
  * The most bytes that may be allocated together for the buffers of running disk reads. Further reads wait, without a
- * buffer, and a single larger read runs alone. It is far more than the few threads of Node's pool work on at a time, so
- * they are not left idle.
+ * buffer, and a single larger read runs alone. A read into a buffer that its caller supplies does not count. The limit
+ * is far more than the few threads of Node's pool work on at a time, so they are not left idle.
  */
 export const READING_BYTES_MAX = 16 * 1024 * 1024;
 

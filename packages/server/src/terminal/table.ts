@@ -1,6 +1,6 @@
 /**
- * Formats tables with plain columns. It is a module of its own, because most commands print no table, and start faster
- * without loading the library cli-table3.
+ * Formats tables with plain columns. It is separate from output.ts, so that code which prints no table need not load
+ * the library cli-table3.
  */
 import Table from "cli-table3";
 import type { Colours } from "./output.js";

@@ -1,7 +1,7 @@
 /**
  * The worker thread of `startDynamoDB`: a real node on an in-memory store, which serves only the DynamoDB API. It
- * leaves out the REST API, the parsing of a configuration and the metrics, whose libraries take longer to load than
- * this node takes to start. bundle.js compiles it into one file.
+ * leaves out the REST API, the parsing of a configuration and the metrics, so that their libraries do not slow its
+ * start. bundle.js compiles it into one file.
  */
 import { getRandomValues, randomInt } from "node:crypto";
 import { parentPort, workerData } from "node:worker_threads";

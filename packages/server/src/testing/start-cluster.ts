@@ -20,7 +20,10 @@ export interface StartClusterOptions {
    * `token`.
    */
   readonly flags?: readonly string[] | undefined;
-  /** How many milliseconds the nodes may take to form a cluster (default 60,000). */
+  /**
+   * How many milliseconds the nodes may take to form a cluster once they run, also in each later call of `settled`
+   * (default 60,000).
+   */
   readonly timeout?: number | undefined;
 }
 

@@ -21,8 +21,8 @@ export interface Computing {
   readonly keptMerges: KeptMerges;
   readonly gauge: Gauge;
   /**
-   * Makes the node refuse new keys while its memory is full, except, for a while, tombstones and other records that
-   * deletes need. Undefined with LMDB, which keeps no index of the keys in memory.
+   * Makes the node refuse new keys while its memory is full. Tombstones and other records that deletes need are still
+   * accepted, until almost no memory is left. Undefined with LMDB, which keeps no index of the keys in memory.
    */
   readonly keyRoom: KeyAdmission | undefined;
   /**

@@ -7,8 +7,9 @@ import type { Startup } from "./prepare.js";
 
 /**
  * Revokes the tokens of a backup that was just restored. With `--auth`, it then turns access control on, and creates
- * the first tokens if they are missing: an administrator's, and in a new cluster the configured join token. In a
- * cluster that requires tokens already, it also creates them after a restore, and with `--new-admin-token`.
+ * the first tokens if they are missing: an administrator's and, if this is the only member, the configured join token.
+ * In a cluster that requires tokens already, it also does that after a restore. With `--new-admin-token`, such a
+ * cluster gets a new administrator's token even if it has one.
  */
 export async function setUpTokens(
   { config, log }: Startup,

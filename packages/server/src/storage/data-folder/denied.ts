@@ -14,8 +14,8 @@ const causes: Readonly<Record<string, string>> = {
 };
 
 /**
- * Matches the names of the storage engines' files. Only their permissions are checked at a start, so that an operator's
- * own files in the same folder cannot keep the node from starting.
+ * Matches the names of the storage engines' files. Only such files' permissions are checked at a start, so that an
+ * operator's files with other names in the same folder cannot keep the node from starting.
  */
 const ENGINE_FILE = /^([A-Z]+|\d+\.(log|idx|run)|[a-z]+\.mdb)(\.tmp)?$/;
 
@@ -52,8 +52,8 @@ function adviceFor(code: string, path: string, folder: string): string {
 
 /**
  * Checks that this process may use a data folder, its engine's folder and the engine's files, without changing
- * anything. Returns an error for the first missing permission or read-only file system, and ignores other errors. Tools
- * that only read pass the flags `r`.
+ * anything. Returns an error for the first missing permission or read-only file system, and ignores other errors. With
+ * the flags `r`, it checks only that they can be read.
  */
 export async function deniedIn(storagePath: string, flags: "r" | "r+" = "r+"): Promise<DeniedError | undefined> {
   const folder = dirname(storagePath);

@@ -41,9 +41,9 @@ export function needsConversion(format: number): boolean {
 }
 
 /**
- * While a data folder is migrated, its FORMAT file states its old format number plus this. Earlier releases take that
- * for a future format, and so refuse the half-migrated folder. This release subtracts it again, and continues the
- * migration.
+ * While a data folder is migrated, its FORMAT file states its old format number plus this. The release that wrote the
+ * old format takes that for a future format, and so refuses the half-migrated folder. This release subtracts it again,
+ * and continues the migration.
  */
 const MIGRATING = 1_000;
 

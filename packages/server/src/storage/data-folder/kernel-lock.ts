@@ -14,8 +14,6 @@ import { DataFolderError } from "./errors.js";
 import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 
-// This gives a plain descriptor, and not a FileHandle. A FileHandle that a worker thread has opened would be closed
-// when that thread ends, which would release the lock while the node still runs.
 const openFile = promisify(open);
 const closeFile = promisify(close);
 
@@ -36,8 +34,8 @@ const OPEN_LOCKED: Readonly<Partial<Record<NodeJS.Platform, number>>> = {
 
 const FLOCK = "flock";
 /**
- * A file is locked by running the program flock(1), which inherits the open file. This is the file's descriptor in that
- * child process: the first after stdin, stdout and stderr.
+ * Where `open` cannot lock a file, as on Linux, the program flock(1) does, which inherits the open file. This is the
+ * file's descriptor in that child process: the first after stdin, stdout and stderr.
  */
 const INHERITED = 3;
 const HELD = 1;

@@ -16,7 +16,7 @@ const KEY = /^[0-9a-f]{64}$|^[0-9a-f]{32}$/;
 
 /**
  * Reads the member key: the secret that all members of a cluster share, and with which they authenticate each other.
- * Undefined if the node has not joined a cluster yet, or if its folder is from a release without such keys.
+ * Undefined if its file is missing, as before the node has joined a cluster, or in a folder restored from a backup.
  */
 export async function readMemberKey(folder: string): Promise<Uint8Array | undefined> {
   const path = join(folder, MEMBER_KEY_FILE);

@@ -24,7 +24,7 @@ export const NO_SUCH_PATH: readonly (string | undefined)[] = ["ENOENT", "ENOTDIR
 
 /**
  * Records which folder or file `path` leads to now, so that a later move or replacement can be detected. Undefined if
- * `stat` fails. That is not reported here, because opening the files will fail too, with a better message.
+ * `stat` fails, and `checkMoved` then never reports a move.
  */
 export function pin(path: string): Pinned | undefined {
   try {

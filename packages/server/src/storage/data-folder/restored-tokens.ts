@@ -1,7 +1,7 @@
 /**
  * The file by which a restore tells the node's first start to revoke the access tokens in the backup. A backup cannot
- * know which of them were revoked after it was taken. So all are revoked, except those that the operator has named
- * (I1175).
+ * know which of them were revoked after it was taken. So all are revoked, except the tokens of links and those that the
+ * operator has named (I1175).
  */
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";

@@ -34,8 +34,8 @@ export async function openMigrated(
   if (format === FORMAT) return await openStorage(storagePath, primitives, log);
   const isConverted = needsConversion(format);
   if (isConverted) log("info", "migrating the data directory", { folder: path, from: format, to: FORMAT });
-  // The FORMAT file is marked as migrating before anything is written, so that the earlier release refuses to open the
-  // folder. That release would mistake records of the new format for damage.
+  // The FORMAT file is marked as migrating before anything is written, so that the release that last used the folder
+  // refuses to open it. That release could mistake records of the new format for damage.
   await markMigrating(path, format);
   // The first release, which ignores our kernel lock, may be starting on this folder at the same time. It writes a lock
   // file of its own and then reads FORMAT. So either this check finds that file, or that release sees that FORMAT is
