@@ -79,7 +79,7 @@ export function computed<Input, Result>(
   input: Input,
 ): Promise<Result> {
   const run = (): Promise<Result> => asked((reply) => void compute(primitives, computation, input, reply));
-  // A node without worker processes is a simulated one or a test's. It does not use `paced`, which measures real time,
-  // and so would let the real clock influence the node's virtual time.
+  // `offload`, the way to the worker processes, is undefined for a simulated node or a test's. Such a node does not use
+  // `paced`, which measures real time, and so would let the real clock influence the node's virtual time.
   return primitives.offload === undefined ? run() : paced(run);
 }

@@ -19,9 +19,9 @@ import { FloodWatch, limits, type Failure } from "@kvorum/core";
 export const LISTEN_BACKLOG = limits.httpConnectionsMax;
 
 /**
- * The number of connections whose requests may begin in one turn of the event loop. It is small, to keep the turns
- * short, so that new connections are accepted quickly. Requests of one turn share their messages to other members, and
- * this many are enough for that: more would save no further messages.
+ * How many HTTP requests, or connections of peer-protocol clients, may begin their work in one turn of the event loop.
+ * It is small, to keep the turns short, so that new connections are accepted quickly. It is well above one, because the
+ * requests of one turn can share their messages to other members.
  */
 export const BEGUN_IN_A_TURN = 16;
 /**
@@ -100,8 +100,8 @@ class RequestQueue {
 
   /**
    * Whether the queue has been busy for so long that a client which closes its connection before its request begins has
-   * probably given up. Such a request is then not run. The request's own time in this queue does not show that, because
-   * the operating system does not say how long the connection had waited to be accepted.
+   * probably given up. Such a request is then not run. The request's own time in this queue would understate the
+   * client's wait, because the operating system does not say how long the connection had waited to be accepted.
    */
   get isBehind(): boolean {
     return this.#busySinceMs !== undefined && performance.now() - this.#busySinceMs > BRIEF_MS;

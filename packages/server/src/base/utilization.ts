@@ -7,8 +7,8 @@ import { performance } from "node:perf_hooks";
 const MEASURED_MS = 100;
 /**
  * The event loop's utilization is measured from one call that asks for it to a later one. After a long gap between
- * calls, the result mostly describes that quiet time, and not the load that has just begun. So it is used only for this
- * long, and then measured again.
+ * calls, the result mostly describes that quiet time, and not the load that has just begun. So such a result is used
+ * only for this long, and then the utilization is measured again.
  */
 const AFTER_PAUSE_MS = 10;
 

@@ -65,8 +65,8 @@ const membersWith = <File extends z.ZodType>(each: File) =>
 const partitionGroup = z.strictObject({
   count: z.int().positive(),
   /**
-   * The members that own the partitions of this group, without those that were still receiving their data during the
-   * backup.
+   * The members that own the partitions of this group, without those that were still receiving their data when the
+   * backup began.
    */
   holders: z.array(z.string()),
   /**
@@ -100,8 +100,8 @@ const backup = z.strictObject({
   members: membersWith(file),
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /**
-   * Which members owned which partitions. If the backup lacks members, this tells whether the others have enough
-   * replicas of each partition. Catalogs have this from format 2 on.
+   * How many partitions each set of members owned. If the backup lacks members, this tells whether the others have
+   * enough replicas of each partition. Catalogs have this from format 2 on.
    */
   partitions: z.array(partitionGroup).optional(),
   /**

@@ -34,9 +34,10 @@ export interface Found {
 }
 
 /**
- * Chooses the backup to restore: the newest that fits `wish` and has all members (`whole`) or enough replicas of each
- * partition (`partial`). A worse one is chosen only if `wish` names its exact time, or sets `orFlawed`.
- * @throws DataFolderError if there is none, with a description of the backups that do exist
+ * Chooses the backup to restore: the newest that fits `wish`, shows one moment, and has all members (`whole`) or enough
+ * replicas of each partition (`partial`). A worse one is chosen only if `wish` names its exact time, or sets
+ * `orFlawed`.
+ * @throws DataFolderError if there is none, with the reason
  */
 export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> {
   const { at = Infinity, cluster } = wish;
@@ -85,7 +86,7 @@ export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> 
 const TORN =
   "its members' snapshots are not of one moment, so transactions, streams and changes of tables may be restored in part";
 
-/** Describes an incomplete backup for a message: its rating, such as `partial`, followed by what it lacks. */
+/** Describes a backup that is not `whole`, for a message: its rating, such as `partial`, followed by what is wrong. */
 export function verdictOf(judged: Judged): string {
   return `${judged.state === "fragment" ? "a fragment" : judged.state}: ${lackOf(judged)}`;
 }

@@ -12,7 +12,7 @@ export const states = ["lost", "fragment", "torn", "partial", "whole"] as const;
  * `whole`: it has all members, and their snapshots are of one moment.
  *
  * `partial`: it lacks members, but has enough replicas of each partition to contain every write that a majority of its
- * owners acknowledged.
+ * owners acknowledged, and their snapshots are of one moment.
  *
  * `torn`: it has enough replicas, but their snapshots are not of one moment, so it may hold half of a transaction.
  *
@@ -35,7 +35,10 @@ export function isAtLeast(state: State, other: State): boolean {
   return states.indexOf(state) >= states.indexOf(other);
 }
 
-/** Whether a backup with this rating restores each transaction whole, and each write that a majority acknowledged. */
+/**
+ * Whether a backup with this rating is fit for a restore: it is `whole` or `partial`, and so is expected to have each
+ * transaction whole, and each write that a majority acknowledged.
+ */
 export function isGood(state: State): boolean {
   return isAtLeast(state, "partial");
 }

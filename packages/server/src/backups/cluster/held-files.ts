@@ -10,7 +10,7 @@ import type { Cataloged, Place } from "./place.js";
 
 /**
  * The request for a member's snapshot lists the ids of the files that the destination already has, so that the member
- * leaves them out. It lists at most this many, because the member would refuse a larger request.
+ * leaves them out. It lists at most this many, because the member limits the size of that request.
  */
 const HAVE_MAX = 50_000;
 
@@ -24,8 +24,8 @@ export class HeldFiles {
   readonly #files: ReadonlyMap<string, StoredFile>;
 
   /**
-   * `from` is the name of the backup whose catalog lists `files`. Before the new backup reuses them, it checks that
-   * this backup has not been pruned meanwhile.
+   * `from` is the name of the earlier backup whose catalog lists `files`. A new backup reuses these files only if that
+   * earlier one has not been pruned meanwhile.
    */
   private constructor(
     readonly from: string,

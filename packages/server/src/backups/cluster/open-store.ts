@@ -35,8 +35,8 @@ export async function openStore(
 }
 
 /**
- * Resolves `.` and `..` in the folder of an S3 address. Servers and proxies resolve them in an object's path, but not
- * in the prefix of a listing, so without this step a listing would not find the files that were uploaded.
+ * Resolves `.` and `..` in the folder of an S3 address. A server or proxy may resolve them in an object's path, but not
+ * in the prefix of a listing. Without this step, a listing would then not find the files that were uploaded.
  */
 function plainFolder(folder: string, place: string): string {
   const parts: string[] = [];

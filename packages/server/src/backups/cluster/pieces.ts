@@ -1,8 +1,8 @@
 /**
- * Bounds the number of pieces in a backup (I961). Each incremental backup stores the new bytes of a file that has grown
- * as one more piece, and each piece costs a request in a restore, and an entry in each catalog and listing. So from
- * time to time a backup does not reuse some pieces: the member sends their bytes again, and they are stored as a single
- * piece.
+ * Bounds the number of pieces, the separately stored byte ranges of files, in a backup (I961). Each incremental backup
+ * stores the new bytes of a file that has grown as one more piece, and each piece costs a request in a restore, and an
+ * entry in each catalog and listing. So from time to time a backup does not reuse some pieces: the member sends their
+ * bytes again, and they are stored as a single piece.
  */
 
 /**
@@ -21,7 +21,7 @@ export const SPARE_PIECES = 50;
 /**
  * For every 16 MiB of a member's closed files, a backup may have one extra piece (stored byte range) beyond
  * {@link SPARE_PIECES}, before it uploads files again to join their pieces. So the large pieces of a member with a high
- * write rate are not uploaded twice.
+ * write rate are rarely uploaded twice.
  */
 export const SPARE_BYTES = 16 * 1024 * 1024;
 

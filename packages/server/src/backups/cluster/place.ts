@@ -23,8 +23,8 @@ export interface Cataloged {
   readonly name: string;
   readonly backup: Backup;
   /**
-   * The version of the backup's catalog file, made of its ETag or modification time. While it stays the same, the
-   * catalog need not be downloaded again.
+   * A text that changes whenever the backup's catalog file is written again, such as its ETag and modification time.
+   * While it stays the same, the catalog need not be downloaded again.
    */
   readonly stamp?: string | undefined;
 }
@@ -98,8 +98,7 @@ export async function readCatalogs(store: BackupStore, known: readonly Cataloged
 
 /**
  * Returns a copy of the catalog `backup` in which each file's entry is the very object from the catalog `other`, if
- * that has an equal one. Successive backups list mostly the same files, so a hundred catalogs then take little more
- * memory than one.
+ * that has an equal one. That saves memory, because successive backups list mostly the same files.
  */
 function sharing(backup: Backup, other: Backup | undefined): Backup {
   const entries = new Map((other === undefined ? [] : filesOf(other)).map((file) => [JSON.stringify(file), file]));
@@ -114,8 +113,8 @@ export interface ReadOptions {
    */
   readonly verify?: boolean | undefined;
   /**
-   * The destination as this process last saw it. Files that have not changed since are not read again, unless `verify`
-   * is set.
+   * The destination as this process last saw it. A file that was read then, and whose ETag or modification time shows
+   * no change, is not read again, unless `verify` is set.
    */
   readonly earlier?: Place | undefined;
 }
@@ -149,7 +148,7 @@ export class Place implements Catalogs {
   /**
    * Reads the destination's catalogs, and lists its files. Unless `verify` is set, a stored piece is taken to have the
    * right checksum if its ETag or modification time (its `stamp`) is one that a catalog has recorded. Otherwise it may
-   * have been written again or copied, and `faultOf` will read it.
+   * have been written again or copied, and `faultOf` will read it, unless `earlier` has its checksum already.
    */
   static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
     const { backups, unreadable } = await readCatalogs(store, verify ? [] : earlier?.backups);

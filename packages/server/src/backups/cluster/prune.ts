@@ -72,7 +72,7 @@ export async function pruneBackups(place: Place, cluster: string, retention: Ret
     if (isKept(at, newer, retention)) kept.push({ at, state: (await place.judge(each)).state });
     else removed.push(each);
   }
-  // The catalogs are removed first, so that no catalog ever lists files that are gone.
+  // The catalogs are removed first, so that an interrupted pruning leaves no catalog whose files it has removed.
   for (const { name } of removed) await removeBackup(place.store, name);
   await removeFiles(place, removed);
   return removed.length;

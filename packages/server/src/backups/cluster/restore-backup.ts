@@ -32,11 +32,11 @@ export interface RestoreBackupOptions {
   readonly member: string | undefined;
   /**
    * The label from which the restored members derive the id of their new cluster, so it must be the same for all of
-   * them. If it is undefined, a single member is restored to rejoin its running cluster, and a restore of all members
-   * uses a random label.
+   * them. If it is undefined and `member` is set, that member is restored to rejoin its running cluster. If both are
+   * undefined, a random label is used.
    */
   readonly newCluster: string | undefined;
-  /** Reports progress: called with the size of each chunk that was downloaded. */
+  /** Reports progress: called with the size of each chunk of a member's files, after decryption. */
   readonly onFetched?: (member: string, bytes: number) => void;
 }
 

@@ -82,7 +82,7 @@ function certificatesIn(path: string): string {
  */
 export async function createS3Client(settings: S3Settings): Promise<S3Client> {
   const { keys, endpoint, region, readsProfile } = settings;
-  // Without this variable, the SDK prints at every start which versions of Node.js its future releases will need.
+  // Without this variable, the SDK may print a warning about which versions of Node.js its future releases will need.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const profile = readsProfile ? new S3Client().config : undefined;
   const server = endpoint ?? (await profile?.serviceConfiguredEndpoint?.());

@@ -74,7 +74,7 @@ export class S3Store implements BackupStore {
       const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
       await this.#send("PUT", name, async (client) => {
         const body = createReadStream(path);
-        // An S3 bucket with Object Lock refuses uploads without `ContentMD5`.
+        // An S3 bucket with Object Lock refuses uploads that have no checksum, such as `ContentMD5`.
         const about = { ContentLength: bytes, ContentMD5: md5, ContentType: "application/octet-stream" };
         const command = new PutObjectCommand({ ...this.#object(name), ...about, Body: body });
         // With the header `x-amz-content-sha256`, the request's signature covers its body, which the policy of the S3
@@ -216,7 +216,7 @@ function mayPass(failure: Failure): boolean {
   if (failure instanceof ProxyRefusal) return false;
   const status = failure.$metadata?.httpStatusCode;
   if (status === undefined) return failure.name !== "CredentialsProviderError" && !isDistrusted(failure);
-  // An error with status 200 means that the response broke off after its headers.
+  // An error with status 200 arose after the response's headers, for example because its body broke off.
   return status === 200 || status === 408 || status === 429 || status >= 500 || PASSING.has(failure.name);
 }
 

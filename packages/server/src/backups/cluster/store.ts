@@ -15,8 +15,9 @@ export interface ListedFile {
    */
   readonly askIfArchived?: (() => Promise<boolean>) | undefined;
   /**
-   * A text that changes whenever the file is written again, made from the ETag and the modification time that the
-   * destination lists. If it lists neither, this is undefined, and the file must be read to know that it is unchanged.
+   * A text that changes whenever the file is written again, made from what the destination lists, such as its ETag and
+   * modification time. If it lists no such thing, this is undefined, and the file must be read to know that it is
+   * unchanged.
    */
   readonly stamp?: string | undefined;
 }

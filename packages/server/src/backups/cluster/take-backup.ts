@@ -61,7 +61,7 @@ export interface BackupOptions {
   readonly partitions: readonly PartitionGroup[];
   /** Download the files of the cluster's earlier backups and compare their checksums, before any of them is reused. */
   readonly verify?: boolean;
-  /** The destination as it was after this process's last backup, so that its catalogs need not be downloaded again. */
+  /** The destination as this process last read it, so that unchanged catalogs need not be downloaded again. */
   readonly earlier?: Place | undefined;
   /**
    * Set if the caller can try the backup again. If the members then fail to take their snapshots at one moment, a
@@ -90,7 +90,7 @@ export interface TakenBackup {
  * A member is left out of a backup if its snapshot begins to arrive more than this long after the members were asked
  * for theirs. That bounds the time between snapshots that the members take independently. If one member's were from
  * before a delete, and the others' from after its tombstone was removed, a restore would bring the key back. The limit
- * is half of the time for which members keep the tombstone of a delete that has an idempotency key.
+ * is half of the minimum time for which members keep the tombstone of a delete that has an idempotency key.
  */
 const SPREAD_MS_MAX = limits.operationMemoryMs / 2;
 
@@ -113,8 +113,8 @@ export class MissedMomentError extends Error {
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { store, cluster, via, recipients, partitions, verify = false, earlier } = options;
   const before = await Place.read(store, { verify, earlier });
-  // Read and check the files of every backup of the cluster now. The results are cached, so that the pruning after this
-  // backup does not count a damaged backup as a replacement for an older one.
+  // With `verify`, read and check the files of every backup of the cluster now. The results are cached, so that the
+  // pruning after this backup does not count a damaged backup as a replacement for an older one.
   if (verify) for (const each of before.backups) if (each.backup.cluster === cluster) await before.judge(each);
   const { held, faults } = await heldFiles(before, options);
   const { at, note, usable } = await begin(store, held);

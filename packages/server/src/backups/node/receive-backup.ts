@@ -19,8 +19,8 @@ const FORMAT_BYTES_MAX = 64 * 1024;
 
 /**
  * Writes a member's backup stream into the new directory `to`. Rejects with a {@link BrokenBackupError} if the stream
- * is incomplete or damaged, and with a {@link DataFolderError} if `to` cannot be written. After any failure, what was
- * written is removed.
+ * is incomplete or damaged, and with a {@link DataFolderError} if `to` exists already or cannot be created. After any
+ * failure, what was written is removed.
  */
 export async function receiveBackup(source: AsyncIterable<Uint8Array>, to: string): Promise<BackupReport> {
   const target = resolve(to);

@@ -75,8 +75,7 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
     if (format < FORMAT) await markMigrating(resolve(data), format);
     await copyLog(source, to, move);
   });
-  // The records of an earlier release are migrated to the current format last, when the directory is complete. If the
-  // migration is interrupted, the node continues it when it starts.
+  // The records of an earlier release are migrated to the current format last, when the directory is complete.
   if (format < FORMAT) await migrateFolder(data, log);
   return restored;
 }

@@ -30,8 +30,8 @@ export interface Held {
 export interface Snapshot {
   readonly kind: "snapshot";
   /**
-   * The length of the whole snapshot. `stream` is shorter when a download is resumed, since it begins at the requested
-   * offset.
+   * The length of the snapshot's whole backup stream. `stream` is shorter when a download is resumed, since it begins
+   * at the requested offset.
    */
   readonly bytes: number;
   readonly stream: Readable;

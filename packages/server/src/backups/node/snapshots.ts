@@ -31,10 +31,10 @@ import { LOG_FOLDER } from "../../storage/offline/log-folder.js";
 const SNAPSHOT_FOLDER = "backup.tmp";
 
 /**
- * How long a snapshot is kept after its download has ended, so that the client can resume it, unless the client has
- * said that it needs no more. It is short, because the client may have been killed. A client that had read nothing for
- * this long before the connection closed is probably just busy with a slow upload, and gets {@link KEPT_FOR_SLOW_MS}
- * instead.
+ * How long a snapshot that the client has named is kept after its download has ended, so that the client can resume it,
+ * unless the client has said that it needs no more. It is short, because the client may have been killed. A client that
+ * had read nothing for this long before the connection closed is probably just busy with a slow upload, and gets
+ * {@link KEPT_FOR_SLOW_MS} instead.
  */
 const KEPT_MS = 60_000;
 /**
@@ -92,7 +92,7 @@ export class FolderSnapshots implements Snapshots {
     const { name, offset = 0 } = resuming ?? {};
     if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
     if (offset > 0 || (cut !== undefined && !this.cuts.has(cut))) return { kind: "gone" };
-    // A new snapshot is refused only while another is being taken or downloaded. A snapshot that is merely kept for
+    // The result is `busy` only while another snapshot is being taken or downloaded. A snapshot that is merely kept for
     // resuming is replaced, so that a killed client delays no other.
     if (this.#isTaking || this.#taken?.stream !== undefined) return { kind: "busy" };
     this.#isTaking = true;
@@ -146,7 +146,8 @@ export class FolderSnapshots implements Snapshots {
       }
     }
     const stream = Readable.from(contents(), { objectMode: false, highWaterMark: 1 });
-    // End the earlier download of this snapshot: the client may notice a broken connection and resume before we do.
+    // End the earlier download of this snapshot. It may still seem open here, because the client can notice a broken
+    // connection before this node does.
     taken.stream?.destroy();
     clearTimeout(taken.expiry);
     taken.stream = offset < bytes ? stream : undefined;

@@ -1,6 +1,6 @@
 /**
- * Keeps private keys out of commits and container images: `certs init` lists the keys' file names in `.gitignore` and
- * `.dockerignore` files.
+ * Keeps private keys out of commits, and the certificate authority's key also out of container images: `certs init`
+ * lists the keys' file names in `.gitignore` and `.dockerignore` files.
  */
 import { existsSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";

@@ -1,8 +1,8 @@
 /**
  * `kvorum restore DIR` and `kvorum check --data DIR`, for a directory that `kvorum backup --url URL --to DIR` has
- * written. That backup holds the whole cluster, but a script that backs up one node after the other means only the
- * member at that URL. So these commands work on that member alone, unless an option of `restore`, such as `--member` or
- * `--rehearse`, asks for something else.
+ * written. That backup holds the whole cluster. But an operator's script may run these commands once for each node, and
+ * expect each DIR to stand for the member at its URL. So they work on that member alone, unless an option of `restore`,
+ * such as `--member` or `--rehearse`, asks for something else.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";

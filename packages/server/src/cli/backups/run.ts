@@ -35,9 +35,9 @@ interface Destination {
 
 /**
  * With `backup --every`: the pause before the next attempt after a backup that failed, or was stored with a flaw, such
- * as a missing member. After a failure, the pause is always this long. It doubles with each further flawed backup,
- * until one has no flaw: otherwise the flawed backups that `--keep` retains would all be from the last few minutes. The
- * pause is never longer than the interval of `--every`.
+ * as a missing member. After a flawed backup, but not after a failed one, the pause doubles each time, until a backup
+ * has no flaw: otherwise the flawed backups that `--keep` retains would all be from the last few minutes. The pause is
+ * never longer than the interval of `--every`.
  */
 const RETRY_MS = 60_000;
 const ATTEMPTS_MAX = 3;

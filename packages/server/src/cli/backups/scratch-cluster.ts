@@ -79,7 +79,7 @@ export async function withScratchCluster<T>(
 
 /**
  * The configuration of one member of the temporary cluster through which a backup is read. All members share this
- * machine's memory. They also share one thread, so the more there are, the less often each gossips.
+ * machine's memory. They also share one thread, so in a large cluster each gossips less often.
  */
 function configOf(
   { name, data }: Restored,
@@ -157,7 +157,7 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
 
 /**
  * Waits for hinted handoff. A write that only fallbacks have stored is on none of its owners until its hint is
- * delivered, so a read would miss it. If the number of hints has not fallen for {@link HINTS_STUCK_MS}, this prints a
+ * delivered, so a read could miss it. If the number of hints has not fallen for {@link HINTS_STUCK_MS}, this prints a
  * warning and returns anyway.
  */
 async function hintsDelivered(cli: Cli, apis: readonly KvorumApi[]): Promise<void> {

@@ -52,7 +52,7 @@ export async function inScratch<T>(
     detached: true,
     env: {},
   }).on("error", () => undefined);
-  // The removal is synchronous, so that `work` cannot create new files in the directory while it is being deleted.
+  // The removal is synchronous, so that `work` cannot go on to start new writes while the directory is being deleted.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   process.once("exit", remove);
   const forget = cli.io.onSignal(() => {

@@ -1,6 +1,7 @@
 /**
- * Finds the members to back up. Each is asked for its identity and its list of members, because another node may have
- * taken over a member's address, and the member at `--url` may not have heard of one that has just joined.
+ * Finds the members to back up. Each reachable one is asked for its identity and its list of members, because another
+ * node may have taken over a member's address, and the member at `--url` may not have heard of one that has just
+ * joined.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";

@@ -1,5 +1,5 @@
 /**
- * Parses the time in `restore --at`. Every time that a command prints can be pasted there, and means the same in any
+ * Parses the time in `restore --at`. Any timestamp that a command prints can be pasted there, and means the same in any
  * time zone (I964).
  */
 import { ConfigError } from "../../config/config-error.js";

@@ -41,7 +41,7 @@ export interface Discovered {
 /** The token and the TLS settings with which to connect to the cluster. */
 export type Credentials = Pick<HttpClientOptions, "token" | "tls">;
 
-/** Asks the node at `url` for the addresses of the members that are up. @throws SetupError */
+/** Asks the node at `url` for the addresses of the members that are up and serve HTTP. @throws SetupError */
 export async function discover(url: string, credentials: Credentials = {}): Promise<Discovered> {
   const { members } = await ask(new URL("/v1/cluster", url), clusterSchema, credentials);
   const up = members.filter(({ status, address, http }) => status === "up" && address !== "" && http !== "");

@@ -66,7 +66,10 @@ export interface LoadResult {
  */
 export const ERROR_PAUSE_MS = 10;
 
-/** Runs the workload. Resolves when the last operation was answered; failed operations are in the result. */
+/**
+ * Runs the workload, and resolves when the last operation has ended. An operation that fails with an error of the
+ * client (`KvorumError`) does not end the run; after the warm-up, it is counted in the result's `errors`.
+ */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const run = new Run(options);
   await (options.rate === undefined ? closedLoop(run, options) : openLoop(run, options, options.rate));

@@ -56,7 +56,7 @@ export interface BenchOptions {
   readonly timeoutMs?: number;
 }
 
-/** Receives the result on `stdout` and messages on `stderr`, line by line. */
+/** Receives the result on `stdout` and messages on `stderr`. Each text comes without a final newline. */
 export interface BenchOutput {
   stdout(line: string): void;
   stderr(line: string): void;

@@ -1,7 +1,6 @@
 /**
  * Encrypts and decrypts files in the age format (https://age-encryption.org/v1), so that the tool `age` can read them
- * too. It is built on the ciphers of Node.js, because the format's own JavaScript library encrypts only 25 MB a second,
- * and this code 20 times as much.
+ * too. It is built on the native ciphers of Node.js, because the format's own JavaScript library is much slower.
  */
 import {
   createCipheriv,
@@ -61,7 +60,11 @@ export function encryptedBytes(bytes: number, recipients: number): number {
   return header + keys + NONCE_BYTES + bytes + Math.max(1, Math.ceil(bytes / CHUNK_BYTES)) * TAG_BYTES;
 }
 
-/** Decrypts what {@link encrypted} or `age` has made. @throws UnreadableError */
+/**
+ * Decrypts a file that {@link encrypted} or the tool `age` has encrypted for an X25519 public key, with one of the
+ * secret keys `identities`.
+ * @throws UnreadableError
+ */
 export async function* decrypted(
   contents: AsyncIterable<Uint8Array>,
   identities: readonly KeyObject[],
