@@ -74,7 +74,8 @@ export class RestoredTable {
 
   /**
    * Stores an item. Several versions become siblings, which only an eventually consistent table allows. With
-   * `ifAbsent`, an existing item is left as it is.
+   * `ifAbsent`, an existing item is left as it is. An eventually consistent table allows no conditions, so there a read
+   * before the write checks that, and may miss a concurrent write.
    */
   put(versions: readonly ItemVersion[], ifAbsent: boolean): Promise<object> {
     return this.#perform("PutItem", async (context) => {

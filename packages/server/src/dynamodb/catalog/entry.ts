@@ -26,8 +26,8 @@ export interface CatalogEntry extends Named {
 }
 
 /**
- * The outcome of a request to create, change or delete a table. It is stored in the deduplication record, so that a
- * retry gets the same outcome as the first attempt.
+ * The outcome of a request to create, change or delete a table. It is kept with the request's deduplication record, so
+ * that a retry gets the same outcome as the first attempt, for as long as that is remembered.
  */
 export interface Answer {
   /** The table after the change, or the one that the change has deleted. */

@@ -36,8 +36,8 @@ export interface PendingOperation {
    */
   readonly name?: OperationName;
   /**
-   * Set if the request may be a retry: an upper bound for how long ago its first attempt began. The deduplication
-   * records of this period are searched for that attempt's outcome.
+   * Set if the request may be a retry: an upper bound for how long ago its first attempt began. If deduplication
+   * records of the table's register may have been lost, this tells whether that attempt's record can be among them.
    */
   readonly ageMs?: number | undefined;
   /** Until when temporary failures are retried, on the monotonic clock. */
@@ -77,7 +77,8 @@ interface Change {
   readonly requester: Requester | undefined;
   /**
    * When the first attempt began, on the monotonic clock. An SDK's retry does not say that, and gets the earliest
-   * possible time. The deduplication records since then are searched for an earlier attempt's outcome.
+   * possible time. A deduplication record that was made before then cannot be this request's, so its loss does not keep
+   * the change from being applied.
    */
   readonly beganAtMs: number;
   mayBeDecided: boolean;
@@ -145,8 +146,9 @@ export class Registry {
   }
 
   /**
-   * Applies `edit` to the current definition and tags of the table `name`, and resolves when all members that are up
-   * know the result. `edit` may run several times. It may throw to refuse, or return its argument to change nothing.
+   * Applies `edit` to the current definition and tags of the table `name`. It resolves when the table's register has
+   * the result, and all members that are up know the new definition. The tags stay in the register alone. `edit` may
+   * run several times. It may throw to refuse, or return its argument to change nothing.
    */
   async change(
     name: string,
@@ -217,9 +219,9 @@ export class Registry {
       table?.globalIndexes.every((kept) => kept.id !== id),
     );
     const answer = { table, deletedIndexes };
-    // Before a new definition is written to the table's register, this checks that a majority of all members is
-    // reachable. The write needs only a majority of the register's owners. These could be on the smaller side of a
-    // network partition, where the definition could not be published to the members afterwards.
+    // Before a new definition or a deletion is written to the table's register, this checks that a majority of all
+    // members is reachable. The write needs only a majority of the register's owners. These could be on the smaller
+    // side of a network partition, where the change could not be published to the members afterwards.
     if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
     const late = this.#options.node.attempts.refusalOfChange(change.requester);
     if (late?.ok === false) throw new TooLate(late.failure);

@@ -1,6 +1,6 @@
 /**
- * Parses the JSON of a request. A large body is first checked for a depth or a number of elements that no valid request
- * can have, because parsing such a body could take too much time and memory.
+ * Parses the JSON of a request. A large body is first checked against limits on its depth and its number of elements
+ * (`ITEMS_EXTENT`), because parsing a body beyond them could take too much time and memory.
  */
 import { guardedJson, withoutPause, type Extent, type JsonGuard, type Steps } from "@kvorum/core";
 import { invalid } from "./errors.js";
@@ -12,8 +12,8 @@ export const ITEMS_EXTENT: Extent = {
   // The limit for the JSON's nesting depth. Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the
   // request's own fields add a few more. So four for each level leaves ample room for any valid request.
   levels: 4 * NESTING_LEVELS_MAX,
-  // The limit for the number of fields in one object. An item within DynamoDB's limit of 400 KB cannot have more
-  // attributes than this, because each needs a distinct name. No other map in a request is nearly as large.
+  // The limit for the number of fields in one object. Neither an item within DynamoDB's limit of 400 KB nor a map
+  // inside it can have more attributes than this, because each needs a distinct name.
   members: 150_000,
   elements: ITEM_BYTES_MAX,
   // The limit for the number of all object fields and array elements together. A request has at most 16 MiB, and the

@@ -10,7 +10,7 @@ const SERVICE_ERRORS = [
   "UnrecognizedClientException",
 ] as const;
 
-/** Amazon puts the text of these errors into the field `Message`, and that of all others into `message`. */
+/** The errors whose text is sent in the field `Message`, as at Amazon. The text of all others is sent in `message`. */
 const TRANSACTION_ERRORS = [
   "IdempotentParameterMismatchException",
   "TransactionCanceledException",

@@ -83,7 +83,8 @@ export const PAGE_BYTES_MAX = 1024 * 1024;
 /**
  * Kvorum's own limit, which Amazon does not have, for the bytes of stored items that are read for one page of a Query
  * or Scan of an index. The page ends when it is reached, and each item counts as at least 1 KB. Amazon's limit of 1 MB
- * counts only the attributes that the index projects, but Kvorum reads the whole items, which can be gigabytes.
+ * counts only the attributes that the index projects, but Kvorum reads the whole items, which can be gigabytes. A
+ * strongly consistent Query of a local index may read more, because it reads and sorts items before it fills its page.
  */
 export const INDEX_PAGE_READ_BYTES_MAX = 256 * 1024 * 1024;
 export const SEGMENTS_MAX = 1_000_000;

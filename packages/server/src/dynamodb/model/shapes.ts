@@ -40,8 +40,8 @@ const SHOWN_MAX = 200;
  */
 const SHOWN_PARTS_MAX = 8192;
 /**
- * The limit for the elements of all lists and maps in a request, apart from those inside items. It admits the largest
- * valid request: a transaction of a hundred PartiQL statements of the maximum length cannot use more parameters.
+ * The limit for the elements of all lists and maps in a request, apart from those inside items and attribute values. It
+ * has room for all the parameters that a transaction of a hundred PartiQL statements of the maximum length can use.
  */
 const ELEMENTS_MAX = 409_600;
 

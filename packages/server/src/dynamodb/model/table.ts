@@ -15,8 +15,8 @@ export interface Table {
    */
   readonly revision: number;
   /**
-   * Whether the table is eventually consistent, and so accepts writes during a network partition. Otherwise it is
-   * linearizable. This never changes.
+   * Whether the table is eventually consistent, and so accepts writes during a network partition. Otherwise the reads
+   * and writes of each item are linearizable. This never changes.
    */
   readonly isAvailable: boolean;
   /** The primary key: one hash attribute, and at most one range attribute. */
@@ -120,7 +120,7 @@ export function isGlobal(index: Index): index is GlobalIndex {
   return "status" in index;
 }
 
-/** The stream that records the table's changes now. */
+/** The stream that records the table's changes now; undefined if none is enabled. */
 export function enabledStream({ streams }: Table): Stream | undefined {
   const last = streams.at(-1);
   return last?.disabledAtMs === undefined ? last : undefined;

@@ -40,8 +40,8 @@ export interface Rows {
 /** Where the next page of a PartiQL SELECT begins. The client gets it as the `NextToken`, as JSON in base64. */
 interface Position {
   /**
-   * A hash of the statement with its parameters, and of its table's ID, so that the token is valid for no other
-   * request.
+   * A hash of the statement with its parameters, and of its table's ID, so that the token is rejected for another
+   * statement, or for a later table of the same name.
    */
   readonly of: string;
   /** The index of the key range, among the statement's, in which the next page begins. */

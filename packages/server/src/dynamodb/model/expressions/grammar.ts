@@ -12,7 +12,10 @@ export abstract class Grammar extends Tokens {
    */
   protected operators = 0;
 
-  /** Parses a condition that has no AND, OR or NOT outside parentheses. */
+  /**
+   * Parses one of the conditions that AND, OR and NOT combine: a test such as a comparison or a function call, or a
+   * whole condition in parentheses.
+   */
   protected abstract predicate(): Syntax;
   protected abstract operand(): Syntax;
   /** Parses the list after IN. */

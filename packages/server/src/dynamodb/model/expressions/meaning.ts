@@ -18,9 +18,9 @@ export interface Call {
 }
 
 /**
- * A node of the syntax tree of an expression or a PartiQL statement. An operand that uses an undefined placeholder
- * becomes a `problem` node with the error's message, and so do the operands after it. It is thrown only when the tree
- * is checked, so that a condition's errors are reported from left to right.
+ * A node of the syntax tree of an expression or a PartiQL statement. A path or value that uses an undefined placeholder
+ * becomes a `problem` node with the error's message, and so do the paths and values after it. The error is thrown only
+ * when the tree is checked, so that a condition's errors are reported from left to right.
  */
 export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue } | { readonly problem: string };
 

@@ -94,8 +94,8 @@ class Parser extends Grammar {
   }
 
   /**
-   * Returns `checked`, unless the expression has too many operators. It is called after the expression's other checks,
-   * because Amazon reports this error last.
+   * Returns `checked`, unless the expression has too many operators. It is called after the checks of the expression's
+   * syntax and operands, because Amazon reports those errors first.
    */
   counted<T>(checked: T): T {
     if (this.operators <= EXPRESSION_OPERATORS_MAX) return checked;

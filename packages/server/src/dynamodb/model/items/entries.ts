@@ -17,7 +17,7 @@ type Source = "put" | "update" | "result";
 
 /**
  * Whether the item belongs in an index: it has all key attributes of that index, with valid values. An item that is
- * older than the index may have an invalid one, which no write could set now, and is then left out.
+ * older than the index may have an invalid one, which PutItem would now reject, and is then left out.
  */
 export function isIndexed(indexKey: KeySchema, item: Item): boolean {
   return ROLES.every((role) =>

@@ -30,7 +30,10 @@ export function expiryMsOf([, time = ""]: readonly string[]): number {
 }
 
 export interface Expired {
-  /** Where the expired items are in the hidden index that sorts a table's items by their TTL attribute. */
+  /**
+   * Where the expired items are in the hidden index that sorts a table's items by their TTL attribute. `equal` is the
+   * constant first part of its keys, and `start` and `end` bound the expiry time, `end` exclusively.
+   */
   readonly range: { readonly equal: readonly string[]; readonly start: string; readonly end: string };
   /**
    * The condition under which an item that was found as expired is deleted: its TTL attribute must still be in the
@@ -41,7 +44,8 @@ export interface Expired {
 
 /**
  * Whether the item has expired: its TTL `attribute` is a number of seconds since the epoch that is not after `nowMs`.
- * As at Amazon, a time more than five years ago does not count. {@link expiredAt} has the same rule for searches.
+ * As at Amazon, a time more than five years ago does not count. The `condition` of {@link expiredAt} makes the same
+ * test.
  */
 export function hasExpired(attribute: string, item: Item, nowMs: number): boolean {
   const age = Math.floor(nowMs / 1000) - Number(attributeOf(item, attribute)?.N);

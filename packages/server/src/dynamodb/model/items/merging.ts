@@ -17,7 +17,7 @@ import type { WriteRules } from "./write.js";
 /**
  * The merge rules of the bucket that holds an eventually consistent DynamoDB table: the whole value (the path "") is
  * merged attribute by attribute. They are a setting of the bucket, so that Kvorum's other APIs, in which people resolve
- * conflicts, merge an item as the DynamoDB API does.
+ * conflicts, merge an item by the same rules as the DynamoDB API.
  */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
 
@@ -87,10 +87,10 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
 }
 
 /**
- * The value to show for a conflict in which one writer has emptied a set while others have added to it; undefined for
- * any other conflict. Deleting a set's last member removes the attribute, which conflicts with those additions. The
- * result has the added members. If the common ancestor is unknown, added and deleted members cannot be told apart, and
- * it has all members of the remaining sets.
+ * The value to show for a conflict in which one writer has emptied or removed a set while others have changed it;
+ * undefined for any other conflict. Deleting a set's last member removes the attribute, which conflicts with concurrent
+ * additions. The result has the added members. If the common ancestor is unknown, added and deleted members cannot be
+ * told apart, and it has all members of the remaining sets.
  */
 function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json } | undefined {
   const membersIn = (value: Json | undefined, type: SetType): readonly string[] | undefined => {
@@ -107,8 +107,8 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
 
 /**
  * Brings a merged or resolved item into the canonical form in which it must be stored: sets are sorted, and sets
- * without members and values without a type (`{}`) are removed. Empty strings, lists and maps stay. Throws if the bytes
- * are not a valid item.
+ * without members and values without a type (`{}`) are removed, except inside lists. Empty strings, lists and maps
+ * stay. Throws if what remains is not a valid item.
  */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
   return encodeItem(readItem(withoutEmptied(decodeItem(bytes)), UNLIMITED));

@@ -1,6 +1,7 @@
 /**
- * Reads attributes and sizes from a stored item without parsing all of it. An item may have 200,000 values, and parsing
- * it takes several times longer than scanning its text. This relies on the stored JSON having no whitespace.
+ * Reads attributes and sizes from a stored item without parsing all of it. An item may have hundreds of thousands of
+ * values, and parsing it takes several times longer than scanning its text. This relies on the stored JSON having no
+ * whitespace.
  */
 import { equalItems } from "../values/compare.js";
 import { numberSize } from "../values/number.js";
@@ -16,8 +17,8 @@ const COMMA = 0x2c;
 const LETTER_N = 0x4e;
 const LETTER_S = 0x53;
 /**
- * From this size on, a stored item's JSON is scanned for the wanted attributes, instead of being parsed whole. For a
- * shorter one, `JSON.parse` is at least as fast.
+ * From this size on, `attributesIn` scans a stored item's JSON for the wanted attributes, instead of parsing it whole.
+ * For a shorter one, `JSON.parse` is at least as fast. `weightOf` also scans only JSON of at least this size.
  */
 const OUTLINED_FROM_BYTES = 4096;
 /**

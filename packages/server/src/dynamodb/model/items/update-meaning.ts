@@ -34,8 +34,8 @@ export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateM
   const incremented = new Set<string>();
   for (const action of update) {
     const { path } = action;
-    // An action on a list's element, or on something inside one, counts as an edit of that list, because the merge
-    // treats each element as one value.
+    // An action on a list's element, or on something inside one, counts as an edit of that list, and never as an
+    // assignment. So only the steps before the first list index are kept.
     const index = path.findIndex((step) => typeof step === "number");
     const steps = (index < 0 ? path : path.slice(0, index)).flatMap((name, at) => (at === 0 ? name : ["M", name]));
     const edit = index < 0 ? editOf(action) : IN_LIST;
@@ -62,8 +62,9 @@ interface Edit {
   readonly type?: "N" | "L";
   /**
    * False if the action may create a missing attribute from a default other than zero or the empty list, as in
-   * `if_not_exists(n, :ten) + :one`, and for an `if_not_exists` or a path alone. On a missing attribute, such an action
-   * counts as an assignment, so that a merge does not add the default once for each concurrent writer.
+   * `SET n = if_not_exists(n, :ten) + :one`, and for one that only keeps an existing value, as
+   * `SET n = if_not_exists(n, :x)` and `SET n = n` do. On a missing attribute, such an action counts as an assignment,
+   * so that a merge does not add the default once for each concurrent writer.
    */
   readonly startsEmpty: boolean;
 }

@@ -150,9 +150,9 @@ export function errorIn({ code, detail }: Failure): DynamoError | undefined {
 const SHOWING = '{"Item":';
 
 /**
- * The JSON of the item that a write's failure carries, if its condition has failed and the request has asked for the
- * item in that case. Otherwise undefined. It is also undefined for a retry whose failure is replayed from a
- * deduplication record although the condition now holds, because that record stores only the error's code.
+ * The JSON of the item that a write's failure carries, if its condition has failed on an existing item, and the request
+ * has asked for the item in that case. Otherwise undefined. It is also undefined for a retry whose failure is replayed
+ * from a deduplication record although the condition now holds, because that record stores only the error's code.
  */
 export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
   return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;

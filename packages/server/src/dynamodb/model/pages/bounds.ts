@@ -1,6 +1,6 @@
 /**
- * Turns a Query's key condition into two forms: `boundsOf` gives the range of stored key texts (`keyText`) to read, and
- * `isInRange` tells whether a given item satisfies the condition.
+ * Applies a Query's key condition in two ways: `boundsOf` turns its comparison on a sort key into the range of stored
+ * key texts (`keyText`) to read, and `isInRange` tells whether a given item satisfies the whole condition.
  */
 import type { Bounds } from "@kvorum/core";
 import { holds } from "../expressions/evaluate.js";

@@ -40,7 +40,10 @@ export class FirstInIndex {
     private readonly range: KeyRange,
   ) {}
 
-  /** The first of the items offered so far, in the order of the query, and at most as many as fill one page. */
+  /**
+   * The items of the page so far, in the order of the query: the earliest of those passed to `offer` that lie in the
+   * range and after the start key, up to as many as fill one page.
+   */
   get items(): Uint8Array[] {
     return this.#kept.map(({ stored }) => stored);
   }

@@ -87,9 +87,9 @@ function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index 
 }
 
 /**
- * Throws if `tested`, the paths in a Query's filter, name an attribute that the index does not project. A Scan has no
- * such check. Its filter sees those attributes as missing, unless it scans a local index and also asks to get
- * unprojected attributes back, for which whole items are read.
+ * Throws if `tested`, the paths in a Query's filter or in the WHERE of a SELECT that is like a Query, name an attribute
+ * that the index does not project. A Scan has no such check. Its filter sees those attributes as missing, unless it
+ * scans a local index and also asks to get unprojected attributes back, for which whole items are read.
  */
 export function checkHolds(table: Table, index: Index, tested: readonly Path[]): void {
   const missing = missingIn(table, index, tested).join(", ");

@@ -82,9 +82,10 @@ export function keyOfWrite(where: Condition | undefined, schema: KeySchema): Ite
 }
 
 /**
- * Whether the WHERE of a SELECT could be written as a Query's key condition and filter. Of its parts that are joined by
- * AND, exactly one must name the partition key, and at most one the sort key, and these must be a comparison with
- * literals or an IN. Like a Query, such a SELECT must not filter by attributes that its index does not project.
+ * Whether the WHERE of a SELECT has the form of a Query's key condition and filter, except that it may use IN on a key.
+ * Of its parts that are joined by AND, exactly one must name the partition key, and at most one the sort key, and these
+ * must be a comparison with literals or an IN. Like a Query, such a SELECT must not filter by attributes that its index
+ * does not project.
  */
 export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   return attributesOf(schema).every(({ name }, at) => {
@@ -105,8 +106,8 @@ export const isEquality = ({ operator }: KeyTerm): boolean => operator === "=";
 
 /**
  * Finds the values of the key attribute `name` that a SELECT must read. Returns comparisons of which the attribute must
- * satisfy at least one for `condition` to hold. The list is empty if the condition cannot hold, and undefined if no
- * limit on the attribute was found.
+ * satisfy at least one for `condition` to hold. An empty list means that no value can satisfy the condition, and
+ * undefined that no limit on the attribute was found.
  *
  * @param known The values of the key's earlier attributes. They rule out the branches of an OR that are about other
  * keys.

@@ -32,7 +32,8 @@ export interface ShardIterator {
   readonly position: StreamPosition;
   /**
    * Records from before this time, in milliseconds since the epoch, are skipped. It is 0 except for an iterator of the
-   * type `AT_TIMESTAMP`. That time may be a few seconds ahead, so older records may still be added after `position`.
+   * type `AT_TIMESTAMP`. There `position` alone is not enough: the client may name a time a few seconds in the future,
+   * and the records that are written until then come after `position` too.
    */
   readonly fromMs: number;
 }

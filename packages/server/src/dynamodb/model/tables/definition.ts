@@ -65,7 +65,8 @@ export function definitionOf(table: Table, tags: Tags): TableDefinition {
  * Builds the table that a restore needs for this definition from a backup: a new one, or the existing table `before`,
  * changed to match it. An existing table keeps its items, and also each global index and the stream if they already
  * match.
- * @throws DynamoError if CreateTable would reject the definition, or if `before` cannot be changed into it
+ * @throws DynamoError if CreateTable would reject the definition's keys, indexes, class or tags, if its parts
+ * contradict each other, or if `before` cannot be changed into it
  */
 export function tableWith(
   name: string,
@@ -106,9 +107,9 @@ function streamsWith(table: Table, viewType: Stream["viewType"] | undefined, now
 }
 
 /**
- * Builds the CreateTable request for a table definition from a backup, so that the definition is validated as a
- * client's request would be. Throughput settings are left out, because UpdateTable can lead to values that CreateTable
- * rejects.
+ * Builds a CreateTable request with the keys, indexes, class and tags of a table definition from a backup, so that
+ * these are validated as in a client's request. Throughput settings are left out, because UpdateTable can lead to
+ * values that CreateTable rejects.
  */
 function creationOf(TableName: string, definition: TableDefinition): Parameters<typeof newTable>[0] {
   const indexes = (all: readonly Index[]): object[] | undefined =>

@@ -13,8 +13,8 @@ const AttributeDefinitions = list(
 const keyElement = structure({ AttributeName: required(keyAttributeName), KeyType: required(oneOf("HASH", "RANGE")) });
 const keyElements = list(keyElement, { min: 1 });
 /**
- * The validator for the request field `KeySchema`. It has its own length check, because Amazon's message for that shows
- * the elements as Java objects.
+ * The validator for the `KeySchema` of a table or a local index, which has at most two elements. It checks that length
+ * itself, because Amazon's message for it shows the elements as Java objects.
  */
 const KeySchema = required<Read<typeof keyElements>>({
   read(json, reading) {
