@@ -131,7 +131,10 @@ export type OpenConfig = Omit<NodeConfig, "http" | "listen"> & {
 
 export const nodeOptionNames = settingNames.map(optionName);
 
-/** Validates the options of `open`. @throws ConfigError with one line that names the option and what is allowed */
+/**
+ * Validates the options of `open`.
+ * @throws ConfigError if an option is missing or invalid, or if the options do not fit together
+ */
 export function openConfigOf(options: NodeOptions): OpenConfig {
   const given = new Map<string, unknown>(Object.entries(options).filter(([, value]) => value !== undefined));
   const settings: Record<string, unknown> = { name: "n1" };

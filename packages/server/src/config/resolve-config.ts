@@ -28,16 +28,16 @@ export interface ResolvedConfig {
 }
 
 /**
- * Collects and validates the settings. @throws ConfigError with one line that names the setting, its origin and what is
- * allowed
+ * Collects and validates the settings.
+ * @throws ConfigError if a setting is unknown, missing or invalid, or if the settings do not fit together
  */
 export function resolveConfig(sources: ConfigSources): ResolvedConfig {
   return checkedConfig(givenSettings(sources));
 }
 
 /**
- * Collects the settings as the user wrote them, without validating their values. @throws ConfigError for an unknown
- * setting
+ * Collects the settings as the user wrote them, or else their defaults, without validating their values.
+ * @throws ConfigError for an unknown setting, or a configuration file that cannot be read
  */
 export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, RawSetting> {
   refuseUnknownVariables(env);

@@ -77,7 +77,7 @@ function whole(from: number, to: number): z.ZodType<number, string | number> {
   });
 }
 
-/** A size in bytes: a number, or a text with a unit. */
+/** A schema for a size in bytes between `from` and `to`, given as a number or as a text such as `4MiB`. */
 function size(
   from: number,
   to: number,

@@ -45,7 +45,10 @@ export interface Resolution {
    * whole run has its own ID here. Null for a person's resolution.
    */
   readonly batch: string | null;
-  /** The number of versions that the resolution replaced; 0 in the entry for a rule's whole run over many keys. */
+  /**
+   * The number of versions that were resolved, plus any others that the resolution overwrote under last-write-wins. It
+   * is 0 in the entry for a rule's whole run over many keys.
+   */
   readonly versions: number;
   /** The number of keys that this entry stands for: 1, except in the entry for a rule's whole run over many keys. */
   readonly count: number;
@@ -57,9 +60,8 @@ export interface Resolution {
   readonly undone: Undone | null;
   /**
    * Set if the node found, just before it wrote the resolution, that a client had written the key since the read on
-   * which the resolution is based. Both writes then remain as siblings, and the resolution cannot be undone, because an
-   * undo would lose the other write (I1756). It is never set in a last-write-wins bucket, where the resolution replaces
-   * that write too.
+   * which the resolution is based. The resolution then cannot be undone, because an undo would lose that other write
+   * (I1756). It is never set in a last-write-wins bucket, where the resolution replaces that write too.
    */
   readonly wasConcurrent?: true | undefined;
 }

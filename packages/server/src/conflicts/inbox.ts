@@ -99,7 +99,7 @@ export interface OpenCounts {
   readonly conflicts: number;
   /**
    * Of the keys with several versions, `undecided` counts those whose merge is known to leave a conflict that someone
-   * must resolve. `unchecked` counts those that no owner has tried to merge yet.
+   * must resolve. `unchecked` counts those that the owner which reported them has not tried to merge yet.
    */
   readonly undecided: number;
   readonly unchecked: number;

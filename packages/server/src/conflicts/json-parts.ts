@@ -59,7 +59,7 @@ export class JsonParts {
   readonly #aboveOpen = new Set<string>();
   /**
    * For each path, the indexes of the versions that are known to have changed it, or something below it, since their
-   * common ancestor. The path's row names them as the versions that changed it.
+   * common ancestor. If the path has no conflict, its row in the displayed comparison names them as having changed it.
    */
   readonly #changers = new Map<string, Set<number>>();
   readonly #ancestors = new Map<string, Held>();
@@ -123,8 +123,9 @@ export class JsonParts {
         rulePath !== undefined && { rulePath },
       );
     }
-    // If the key had no common earlier value, because the writers have each created it (`#isNew`), every field counts
-    // as added by them. Fields on which they agree are then shown as unchanged, and not with a row each.
+    // If the key had no common earlier value, because the writers have each created it (`#isNew`), `#changers` lists
+    // every path as added by them. That is ignored, so that a path at which they all agree is shown as one unchanged
+    // row.
     const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
     if (!isChanged && values.every((value) => sameJson(value, result, this.#unequal))) {
       return Object.assign(placed, { state: "same" as const, values: [], changedBy: [], result: textOf(result) });

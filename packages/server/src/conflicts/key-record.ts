@@ -1,8 +1,7 @@
 /**
- * The record of a key's resolutions, for its history and for undo. It contains the resolutions, and the state that the
- * last one replaced. It is stored in the system bucket as a line of JSON, followed by that state in the replicas'
- * encoding. A state can be many times larger than the limit for a value. It is then stored in parts, under keys of
- * their own.
+ * The record of a key's conflict resolutions, for its history and for undo. It is stored in the system bucket as a line
+ * of JSON that lists the resolutions, followed by the key's encoded state from before the last one. That state can be
+ * many times larger than the limit for a value, so above `PART_BYTES` it is stored in parts, under keys of their own.
  */
 import { createHash } from "node:crypto";
 import { MalformedError, SYSTEM_BUCKET, limits, live, peekContext, type KeyPage, type KeyState } from "@kvorum/core";

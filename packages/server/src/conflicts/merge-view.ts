@@ -1,4 +1,4 @@
-/** Builds the view of a merge, row by row, that the console and the command line show. */
+/** Builds the row-by-row comparison of a key's conflicting versions that the console and the command line show. */
 import { parseJson, printJson, type Sibling } from "@kvorum/core";
 import { isQuestion, rowsOf, withPlainLineEnds, type Group, type MergeView, type Part } from "@kvorum/core/checks";
 import { shownVersion } from "./decision-writes.js";

@@ -32,7 +32,7 @@ export async function listOverwritten(keys: NodeKeys, name: Name): Promise<reado
 
 /**
  * Restores the past value that the key's history lists under `dot`. If that was a whole value, which a write has
- * overwritten, it replaces the versions that `context` covers, or without a context the current ones. If it was a
+ * overwritten, it is written again with `context`, or without one with the key's current context. If it was a
  * conflicting value that was discarded at one path of a document, only that path is set, and `context` is not used. An
  * item of a DynamoDB table can get such a value back only if it has no other conflict.
  */

@@ -18,7 +18,8 @@ export interface Change {
 
 /**
  * For a key that was deleted and edited concurrently: the paths that each version has changed without the deletes
- * having seen it, in the order of `versions`. An element is undefined for a delete.
+ * having seen it, in the order of `versions`. An element is undefined for a delete. The reordering of a list is not
+ * reported.
  */
 export function racedEdits(merger: Merger, versions: readonly Sibling[]): (Change[] | undefined)[] {
   const deletes = versions.filter(({ deleted }) => deleted);

@@ -75,8 +75,8 @@ function summaryOf({ versions, reason, bases }: ConflictStory): string {
 }
 
 /**
- * A sentence about how far apart in time a key's two conflicting versions were written. It is empty for more than two,
- * because the display has each version's time next to it anyway.
+ * A sentence about how far apart in time a key's two conflicting versions were written. It is empty unless there are
+ * exactly two.
  */
 function detailOf(versions: readonly Sibling[]): string {
   // The versions are sorted by timestamp here. In the caller's order, the tombstone of an expired item comes first even

@@ -1,7 +1,7 @@
 /**
- * Writes the resolution of a key's conflict (a *decision*), which a rule or a person has made. The replaced versions
- * are stored first, so that it can be undone (undo.ts). Versions that were written after those that were shown remain
- * (Dynamo §4.4), unless the bucket keeps only the last write.
+ * Writes the resolution of a key's conflict (a *decision*), which a rule or a person has made. The key's state is
+ * stored first, so that the resolution can be undone (undo.ts). A write that the person or rule has not seen is not
+ * overwritten (Dynamo §4.4), unless the bucket is last-write-wins.
  */
 import { randomUUID } from "node:crypto";
 import {
@@ -85,8 +85,8 @@ export interface Resolved {
   readonly resolution: Resolution;
   readonly context: Uint8Array;
   /**
-   * The number of values that the key has after the resolution. It is normally 1, or 0 after a delete. It is higher if
-   * there was a concurrent write, or if the edit of a document has left conflicts.
+   * The number of values that the key has after the resolution. It is normally 1, or 0 after a delete. It can be higher
+   * if there was a concurrent write, or if the edit of a document has left conflicts.
    */
   readonly siblings: number;
   /**
@@ -100,8 +100,9 @@ export interface Resolved {
    */
   readonly overwritten: number;
   /**
-   * The number of conflicts that the key still has after the resolution: one for each conflicting path, or one if only
-   * a whole version can be chosen. Undefined if that could not be computed.
+   * The number of conflicts that the key still has after the resolution: one for each conflicting path. A conflict
+   * about the whole value, as between binary values or with a delete, counts as one path. Undefined if the number could
+   * not be computed.
    */
   readonly questions: number | undefined;
 }

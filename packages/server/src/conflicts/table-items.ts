@@ -1,6 +1,6 @@
 /**
- * What the tools for resolving conflicts must know of the items of DynamoDB's tables: how people name them, and which
- * values they can have.
+ * The support for DynamoDB items in the resolution of conflicts: it decodes an item's stored key for display, and
+ * checks that a chosen value is a valid item.
  */
 import type { Sibling } from "@kvorum/core";
 import { DynamoError } from "../dynamodb/model/errors.js";
@@ -77,7 +77,8 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
 
 /**
  * Says why this JSON is not a valid DynamoDB item, by the rules that hold in every table. Undefined if it is valid. The
- * item's key and size are not checked.
+ * item's key and size are not checked. An attribute that is an empty set passes, because it is dropped when the
+ * resolution of a conflict is written.
  */
 export function attributesProblem(json: string): string | undefined {
   try {

@@ -189,8 +189,9 @@ function writesBetween(before: KeyState, now: KeyState): number {
 }
 
 /**
- * The versions that the key's last resolution replaced, oldest first. They are taken from `before`, its state ahead of
- * that resolution: all of them under last-write-wins, and otherwise those that the resolution's context covered.
+ * The values that the key's last resolution replaced, and the deletes that conflicted with them, oldest first. They are
+ * taken from `before`, its state ahead of that resolution: all of them under last-write-wins, and otherwise those that
+ * the resolution's context covered.
  */
 function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, before: KeyState): readonly Sibling[] {
   if (known.replacedAll === true) return conflictStory(bucket, before, 0).versions;

@@ -72,7 +72,7 @@ export class BulkItems {
 
   /**
    * Creates a new request context for each call of the DynamoDB API. A write's idempotency key is derived from that
-   * context, so two writes that shared one would count as retries of each other.
+   * context, so if two writes of the same item shared one, the second would count as a retry of the first.
    */
   #contextOf(operation: string): Context {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };

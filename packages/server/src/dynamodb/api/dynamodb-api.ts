@@ -91,9 +91,9 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
 }
 
 /**
- * Whether a request is signed and does not come from a browser, which would send `Origin` with every POST. In a cluster
- * that requires tokens, a signed request from a program skips the checks of `Origin` and `Host` that keep foreign web
- * pages out.
+ * Whether a request has an `Authorization` header (whose signature is verified later), and does not come from a
+ * browser, which would send `Origin` with every POST. In a cluster that requires tokens, such a request skips the
+ * checks of `Origin` and `Host` that keep foreign web pages out.
  */
 function isSignedByProgram({ headers }: IncomingMessage): boolean {
   return headers.authorization !== undefined && (headers.origin ?? headers["sec-fetch-site"]) === undefined;

@@ -9,7 +9,7 @@ import { NodeFailure } from "../../base/node-failure.js";
 type Problem = HttpProblem | Failure;
 
 /**
- * Amazon's error type for each of Kvorum's error codes; all other codes become `InternalServerError` (500). The choice
+ * Amazon's error type for some of Kvorum's error codes; all other codes become `InternalServerError` (500). The choice
  * decides whether SDKs retry, as they do after a status of 500 or 503, and after `ThrottlingException`. So if a write
  * may have taken effect, {@link errorOf} replaces a type that they do not retry by `ServiceUnavailable`.
  */

@@ -69,7 +69,7 @@ export function confirmed(operation: Operation): Operation {
 export interface Served extends Pick<Home, "account"> {
   /**
    * The AWS account IDs that an ARN in a request may name. The default one, which is derived from the cluster's ID,
-   * stays valid after the operator has chosen another, because readers of streams have stored ARNs with it.
+   * stays valid after the operator has chosen another, because readers of streams may have stored ARNs with it.
    */
   readonly accounts: readonly string[];
   readonly provided: readonly Provision[];
@@ -140,13 +140,13 @@ export interface Context extends Home, Omit<Served, "access"> {
   readonly obstacle?: () => Failure | undefined;
   /**
    * The options for one read or write that the request asks of the node. Their timeout is the node's request timeout or
-   * the time until `deadlineAtMs`, whichever is less. If `kind` is "read", the read is also cancelled when its client
-   * disconnects.
+   * the time until `deadlineAtMs`, whichever is less. If `kind` is "read", they also let the node notice that the
+   * client has disconnected, so that it can abandon the read.
    */
   options(kind?: "read" | "write"): RequestOptions;
   /**
    * Sets up the accounting by which a request that reads many items stays within the node's memory budget for reads. A
-   * request calls this at most once.
+   * request must call this at most once, because only the latest call's memory is released when the request ends.
    */
   reading(plan: ReadPlan): RequestReads;
   /**

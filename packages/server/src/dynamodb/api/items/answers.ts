@@ -1,4 +1,4 @@
-/** The parts of responses that single calls, batches and transactions share. */
+/** Builds the parts of DynamoDB responses that calls for a single item, batches and transactions have in common. */
 import type { Right } from "@kvorum/core";
 import { project } from "../../model/expressions/project.js";
 import type { Projection } from "../../model/expressions/tree.js";

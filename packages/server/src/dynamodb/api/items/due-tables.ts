@@ -9,9 +9,9 @@ import type { Context } from "../operation.js";
 
 const UNKNOWN = Number.NEGATIVE_INFINITY;
 /**
- * If the clock goes back by more than this, all tables with a TTL attribute are searched for expired items again. A
- * search ignores expiry times more than five years in the past, so one with a clock that was far ahead may have skipped
- * items. Smaller steps are ignored, because the cluster's time is corrected by small steps all the time.
+ * If the clock goes back by more than this, the earliest expiry of every table with a TTL attribute is looked up again.
+ * That lookup ignores expiry times more than five years in the past, so while the clock was far ahead, it may have
+ * skipped items. Smaller steps are ignored, because they are normal corrections of the cluster's time.
  */
 const STEP_BACK_MS = 60_000;
 

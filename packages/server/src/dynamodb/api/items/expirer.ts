@@ -137,8 +137,8 @@ export class Expirer {
         return writeItem(calling, write).catch(unlessRenewed);
       }),
     );
-    // Failed deletes are only logged, and the search continues after them. Otherwise a page of items that cannot be
-    // deleted would hide all later ones.
+    // If deletes have failed, the first failure is logged, and the search continues after them. Otherwise a page of
+    // items that cannot be deleted would hide all later ones.
     const failed = outcomes.find((outcome) => outcome.status === "rejected");
     if (failed !== undefined) this.#report(table, failed.reason);
     const written = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));

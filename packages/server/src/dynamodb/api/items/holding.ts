@@ -45,7 +45,10 @@ const PASSING: readonly FailureCode[] = ["quorum-not-met", "overloaded", "transa
 const PAUSE_FIRST_MS = 20;
 const PAUSE_MAX_MS = 320;
 
-/** One attempt of a call. `mayHaveRun` says whether an earlier attempt may have taken effect. */
+/**
+ * One attempt of a read or write that the DynamoDB API may retry. `mayHaveRun` says whether an earlier attempt may have
+ * taken effect.
+ */
 type Call<T> = (reply: Reply<T>, mayHaveRun: boolean) => void;
 
 /**

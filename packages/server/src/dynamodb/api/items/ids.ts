@@ -1,4 +1,6 @@
-/** Finds the key ID under which an item is stored. */
+/**
+ * Computes the ID of the record in which an item of a DynamoDB table is stored, and detects items that are named twice.
+ */
 import { idOf } from "@kvorum/core";
 import { invalid } from "../../model/errors.js";
 import { namesOfKey } from "../../model/items/keys.js";

@@ -1,4 +1,7 @@
-/** Reads items one by one for a request that names several, within the node's memory for large reads. */
+/**
+ * Reads the items of a request that names several, each by a read of its own, within the node's memory budget for
+ * reads.
+ */
 import { ITEM_BYTES_MAX } from "../../model/limits.js";
 import type { Table } from "../../model/table.js";
 import type { Item } from "../../model/values/value.js";

@@ -45,9 +45,10 @@ async function fetchMerged(context: Calling, table: Table, id: Uint8Array): Prom
 }
 
 /**
- * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. If that is no longer
- * stored, a retry that asks for `ReturnValues` gets an error. `step` goes into the write's idempotency key. It must
- * differ between two writes of the same item in one request, or the second would count as a retry of the first.
+ * Writes one item. In a strongly consistent table, a request that is recognized as the retry of an applied write gets
+ * that write's result. If the result is no longer stored, a retry that asks for `ReturnValues` gets an error. `step`
+ * goes into the write's idempotency key. It must differ between two writes of the same item in one request, or the
+ * second would count as a retry of the first.
  */
 export async function writeItem(context: Calling, write: PlannedWrite, step = 0): Promise<Written> {
   const { node, clock } = context;

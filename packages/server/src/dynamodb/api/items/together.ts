@@ -259,8 +259,8 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
 }
 
 /**
- * The size in bytes of the literal values in a write's condition and update, and of the top-level names of the
- * attributes to which the update writes those. It counts toward the transaction's size limit, in addition to the
+ * The size in bytes of the literal values in a write's condition and update, plus that of the top-level attribute name
+ * in each of the update's actions except REMOVE. It counts toward the transaction's size limit, in addition to the
  * write's item or key.
  */
 function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {

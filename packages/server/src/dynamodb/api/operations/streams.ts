@@ -64,7 +64,7 @@ interface Found extends Stream {
   /** The stream's only shard: `shard` is its name inside the cluster, and `shardId` the ID that clients see. */
   readonly shard: string;
   readonly shardId: string;
-  /** A position before all of the stream's records. */
+  /** A position in the shard that lies before all of the stream's records, so that reading from it misses none. */
   readonly start: StreamPosition;
 }
 

@@ -143,7 +143,10 @@ export const describeLimits: Operation = async () => ({
   TableMaxWriteCapacityUnits: 40_000,
 });
 
-/** The address by which the client has reached this node, which may be that of a load balancer. */
+/**
+ * The operation DescribeEndpoints. It returns the address by which the client has reached this node, which may be that
+ * of a load balancer.
+ */
 export const describeEndpoints: Operation = async (_json, { host }) => ({
   Endpoints: [{ Address: host, CachePeriodInMinutes: 1_440 }],
 });

@@ -18,8 +18,9 @@ import { inStep } from "../steps.js";
 
 const CANDIDATES = { first: 1_250, max: 10_000 };
 /**
- * A strongly consistent Query of a local index reads each item that the index lists separately. This is how many such
- * reads run concurrently: `first` while no item's size is known, and later as many as would fill a page, up to `max`.
+ * A strongly consistent Query of a local index reads each item that the index lists separately. This limits how many
+ * such reads run concurrently: to `first` while no item's size is known, and later to as many items of the largest size
+ * so far as would fill a page, but at most `max`.
  */
 const READS_AT_ONCE = { first: 8, max: 64 };
 
