@@ -62,7 +62,7 @@ const OTHER_SILENCE_MS = 2_000;
 const DEFAULT_URL = "http://127.0.0.1:7400";
 
 export class Cli {
-  /** The exit code of the process. */
+  /** The exit code of the process, unless the command throws an error. */
   exit: ExitCode = exitCodes.done;
   readonly colours: Colours;
   readonly #warned = new Set<string>();

@@ -15,8 +15,8 @@ interface Mount {
 }
 
 /**
- * The lowest memory limit of the process's cgroup and of its ancestors, in bytes; Infinity if there is none. `root` is
- * the directory that holds `proc` and `sys`, normally `/`.
+ * The lowest memory limit that can be read for the process's cgroup and its ancestors, in bytes; Infinity if there is
+ * none. `root` is the directory that holds `proc` and `sys`, normally `/`.
  */
 export function cgroupMemoryLimit(root: string): number {
   const limits: number[] = [];

@@ -1,5 +1,5 @@
 /**
- * Formats durations, and defines the pattern by which the HTTP API accepts a time to live. The parsers are in the core:
+ * Formats durations, and defines the pattern for a time to live in the HTTP API's schemas. The parsers are in the core:
  * `parseDuration` and `parseLifetime`.
  */
 
@@ -14,7 +14,7 @@ export function formatDuration(ms: number): string {
 }
 
 /**
- * The pattern by which the HTTP API accepts a time to live that is not a plain number of seconds: `none`, or a duration
- * with units, such as `10m`.
+ * The pattern for a time to live that is not a plain number of seconds, in the HTTP API's JSON bodies and in its
+ * OpenAPI description: `none`, or a duration with units, such as `10m`.
  */
 export const LIFETIME = /^(none|None|NONE|\d[\d. ]*[A-Za-z][\d. A-Za-z]*)$/;

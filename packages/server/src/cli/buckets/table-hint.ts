@@ -1,4 +1,6 @@
-/** Prints a hint if the user has given the name of a DynamoDB table to a command that takes a bucket. */
+/**
+ * Prints a hint if the user has given the name of a DynamoDB table as the bucket of `put`, `patch`, `get` or `delete`.
+ */
 import { notOrderedText } from "@kvorum/core/checks";
 import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";

@@ -1,6 +1,7 @@
 /**
- * Remembers in a file the members of the clusters that this user's commands have seen, so that a command can fail over
- * to another member if its node is down. A command does not use them if `--url` names its node.
+ * Remembers in a file of the user the cluster's members, as `status`, `members` and `dev` have seen them, so that a
+ * later command can fail over to another member if its node is down. A command does not use them if `--url` names its
+ * node.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -51,11 +51,12 @@ interface ExportCommandOptions extends BulkOptions {
 }
 
 /**
- * How many bytes an import reads from a file at once, and about how much output an export collects before it writes.
+ * How many bytes a bucket's import reads at once from a file of records, and about how much output a bucket's export
+ * collects before it writes.
  */
 const CHUNK_BYTES = 256 * 1024;
 /**
- * The number of HTTP connections of an import or export without `--concurrency`. It matches the number of keys that
+ * The most HTTP connections of a bucket's import or export without `--concurrency`. It matches the number of keys that
  * they process in parallel if they cannot use the peer protocol.
  */
 const HTTP_CONNECTIONS = 32;
@@ -217,7 +218,7 @@ interface Source {
    * files for `--dir`. Each item's `progress` is in the same unit. It is 0 if the size is unknown, as for stdin.
    */
   readonly total: number;
-  /** Closes the input, which would otherwise keep the process alive. */
+  /** Closes the input stream, which is still open if the import has stopped before its end. */
   readonly close?: () => void;
 }
 
@@ -380,7 +381,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const settings = options.settings === true ? settingsLine(config) : undefined;
   if (settings !== undefined && json) entries.push(JSON.stringify(settings));
   const { withStore } = await import("../../import-export/with-store.js");
-  // Lines are buffered, because one write for each line would cost more than reading its key.
+  // Lines are collected and written in chunks, to avoid the cost of one write for each key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {
     const text = lines;

@@ -68,9 +68,9 @@ const FOUNDED = "dev.json";
 const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
 /**
- * The flag with which `kvorum dev`, by default, makes its nodes accept DynamoDB table definitions that ask for
- * encryption or point-in-time recovery, although the nodes provide neither. So definitions that were written for
- * production also work locally, unchanged.
+ * The flag with which `kvorum dev`, by default, makes its nodes treat encryption and point-in-time recovery of DynamoDB
+ * tables as provided, although they provide neither. Tables then accept and report these settings, so definitions that
+ * were written for production also work locally, unchanged.
  */
 const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
 const ALL_PROVIDED_NOTE = "DynamoDB tables accept encryption and recovery settings, which have no effect here";
@@ -121,8 +121,8 @@ export function addDevCommand(program: Command, cli: Cli): void {
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
     // `--memory` is each node's budget for caches and buffers. Warn if all budgets together leave too little of the
-    // machine's memory for Node.js and the indexes of keys, which no single node can know, and fail if one budget alone
-    // exceeds that memory. A malformed size is left for the nodes to refuse.
+    // machine's memory for Node.js and the indexes of keys; a node can check only its own budget. Fail if one budget
+    // alone exceeds that memory. A malformed size is left for the nodes to refuse.
     const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
     const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
     if (shortage !== undefined) cli.say(shortage);
@@ -162,8 +162,8 @@ function countOrAuto(text: string): number | "auto" {
 }
 
 /**
- * How many nodes to run. A data directory that `dev` has run with more nodes needs all of them, because they hold
- * replicas.
+ * How many nodes to run. If `dev` has used the data directory before, at least as many must run as did then, because
+ * they hold replicas.
  * @throws CliError if the flags ask for fewer
  */
 export function nodesOf({ nodes, processes, data }: Omit<DevFlags, "portBase">, cores: number): number {

@@ -123,8 +123,8 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
 
 /**
  * Returns the function that fetches one page of `kvorum entries` for a bucket that is not ordered. Unless merged
- * documents are wanted, it lists only the keys, and then reads each key with all its siblings, because the API's
- * listing with values lacks the causal contexts. Keys that were deleted in the meantime are left out.
+ * documents are wanted, it lists only the keys, and then reads each key, which gives rows in the form that `get --json`
+ * prints. Keys that were deleted in the meantime are left out.
  */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {
@@ -151,7 +151,7 @@ function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefine
   };
 }
 
-/** Formats one row as a line. A row without any value shows only its key and sort key. */
+/** Formats one key or item of a listing as a line. If it has no value, the line has only its key and sort key. */
 export function lineOf(cli: Cli, row: Row): string {
   const { key, sort, siblings, paths = [] } = row;
   const name = [key, sort].flatMap((part) => (part === undefined ? [] : keyLine(part))).join("\t");

@@ -201,7 +201,8 @@ async function showSiblings(
 
 /**
  * Suggests the `resolve` command that discards the least. Picking one whole version discards the other versions'
- * changes at all paths. So that is suggested only if the versions cannot be merged, or conflict as a whole.
+ * changes at all paths. So that is suggested only if the node has sent no merged value, or if the versions conflict as
+ * a whole.
  */
 function adviceFor(
   cli: Cli,

@@ -1,6 +1,6 @@
 /**
- * `history`: lists and restores the values of a key that were discarded from conflicts, or overwritten under
- * last-write-wins.
+ * `history`: lists and restores a key's lost values: those that were overwritten under last-write-wins, and conflicting
+ * values that a write has discarded without its writer having seen them.
  */
 import type { Command } from "commander";
 import { keyPath } from "../../rest-client/paths.js";
@@ -29,7 +29,7 @@ interface PastVersion extends SiblingView {
 interface HistoryDocument {
   /**
    * The key's past values that can still be restored, the newest first. They were overwritten under last-write-wins, or
-   * discarded when a conflict was resolved.
+   * were conflicting values that a write has discarded without its writer having seen them.
    */
   readonly versions: readonly PastVersion[];
 }
@@ -119,8 +119,8 @@ function lineOf(version: PastVersion): string {
 }
 
 /**
- * Refuses to restore a version by its number in the list. The next write of the key shifts those numbers, so the number
- * that the user saw could by now mean another version.
+ * Refuses to restore a version by its number in the list. The list has the newest first, so each write that adds to the
+ * history shifts those numbers, and the number that the user saw could by now mean another version.
  */
 function refuseNumber(restore: string | undefined): void {
   if (restore === undefined || !/^\d+$/.test(restore)) return;

@@ -168,8 +168,8 @@ async function listConflicts(
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
   if (json === true) return await cli.printJson({ conflicts, cursor, total, ...leftOut, ...doubt });
-  // The column with `resolve` commands is for scripts. At a terminal it would wrap the lines, and the interactive
-  // `resolve` needs no context.
+  // The last column has a `resolve` command with each key's context, but only for scripts. At a terminal it would wrap
+  // the lines, and the interactive `resolve` needs no context, so the writers are shown instead.
   const isTerminal = cli.io.stdout.isTTY === true;
   const hasSorts = conflicts.map(readableName).some(({ sort }) => sort !== undefined);
   const rows = conflicts.map((each) => {

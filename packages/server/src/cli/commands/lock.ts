@@ -154,7 +154,7 @@ async function run(
   const killSoon = (): void => void setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref();
   void lost.then(killSoon);
   // A second signal to stop, such as a second Ctrl-C, would normally end this process at once, and the user's command
-  // would go on without the lock. So it kills that command instead, after a grace period.
+  // would go on without the lock. So make that signal kill the user's command instead, after a grace period.
   stop.onRepeat = killSoon;
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];

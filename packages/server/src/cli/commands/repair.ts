@@ -32,7 +32,7 @@ export function addRepairCommand(program: Command, cli: Cli): void {
         if (options.json === true) await cli.printJson(view);
         else await cli.print(options.wait === true ? outcome(cli, begun, view) : beginning(view));
         // The repair is complete only if every member was reached both when it began (`begun`) and at the last poll
-        // (`view`). A member that missed the request to begin has compared nothing, even if it responds at the end.
+        // (`view`). A member that missed the request to begin has not run this repair, even if it responds at the end.
         const isWhole = [...begun.members, ...view.members].every(({ reached }) => reached);
         return isWhole || options.wait !== true ? exitCodes.done : exitCodes.partial;
       }),

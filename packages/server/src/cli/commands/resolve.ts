@@ -1,7 +1,7 @@
 /**
  * `resolve`: replaces a key's siblings by one value, which a person or a rule chooses (Dynamo §4.4). It replaces only
- * the versions that `--context` covers, or without that option those that it reads now. Versions that are written later
- * remain, except in a last-write-wins bucket.
+ * the versions that `--context` covers. Without that option, and in the interactive dialog, it replaces those that it
+ * reads now. Versions that are written later remain, except in a last-write-wins bucket.
  */
 import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";

@@ -101,8 +101,8 @@ export function givenFlags(command: Command): Map<SettingName | "config", unknow
 }
 
 /**
- * Collects and validates the node's settings. The schema and its library are loaded only here, because most commands do
- * not need them.
+ * Collects and validates the node's settings. The settings' schema is imported only when this runs, so that code which
+ * merely needs this module's flags, such as `kvorum --help`, does not load it and its validation library.
  */
 async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
   const { checkedConfig, givenSettings } = await import("../../config/resolve-config.js");

@@ -18,8 +18,8 @@ export function dialogView(colours: Colours, width: number): Differences {
 }
 
 /**
- * Formats one line for each version in the dialog of `kvorum resolve`: its letter, who wrote it, when and on which
- * member.
+ * Formats one line for each version in the dialog of `kvorum resolve`: its letter, who set its conflicting values (or
+ * else who wrote it), and when and on which member it was written.
  */
 export function writersOf({ siblings, carried }: Conflict, differences: Differences): string {
   const names = siblings.map((version) =>

@@ -83,8 +83,8 @@ export class Differences {
 
   /**
    * Formats the differences between the versions' texts. Two different texts are shown as one diff, in which a line
-   * that only one of them has begins with that version's label. Three or more are shown one after the other, and
-   * identical texts only once.
+   * that only one of them has begins with that version's label. Three or more are shown one after the other. If all
+   * texts are the same apart from their line ends or a byte order mark, the text is shown only once.
    */
   texts(stored: readonly string[]): string {
     const texts = stored.map(withPlainLineEnds);

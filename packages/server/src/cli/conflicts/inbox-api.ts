@@ -108,7 +108,7 @@ export interface Decided {
    * automatically. Missing if the node could not compute it.
    */
   readonly questions?: number;
-  /** The key's causal context after the resolution was written. */
+  /** The causal context that covers the resolution and the versions that it has replaced, for a later write. */
   readonly context: string;
   /** The number of values that the key has now, without deletes. */
   readonly siblings: number;

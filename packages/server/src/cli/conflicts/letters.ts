@@ -1,4 +1,7 @@
-/** Labels versions A, B, C and so on, as the console does. Each has a colour, and none is red, the colour of errors. */
+/**
+ * The letters A, B, C and so on by which a key's versions are shown: parses them, and gives each version a colour. None
+ * is red, the colour of errors.
+ */
 import { letterOf } from "@kvorum/core/checks";
 import type { Colours } from "../../terminal/output.js";
 

@@ -1,4 +1,7 @@
-/** Builds the commands about a key that Kvorum suggests, complete and ready to be pasted into a shell. */
+/**
+ * Builds the commands that Kvorum suggests for a key or for resolving conflicts, quoted so that the user can paste them
+ * into a shell.
+ */
 import { operands, quoted } from "@kvorum/core/checks";
 import type { Envelope } from "../../rest-client/envelope.js";
 import type { Cli, ClientOptions } from "../cli.js";

@@ -13,8 +13,8 @@ export interface Shown {
    */
   readonly siblings: readonly SiblingView[];
   /**
-   * Whether all versions that the user was shown still exist. Only then is it certain that a number for `--pick` still
-   * means the same version.
+   * Whether all versions that the user was shown are known to still exist. Only then is it certain that a number for
+   * `--pick` still means the same version.
    */
   readonly isWhole: boolean;
 }

@@ -97,7 +97,7 @@ function oneTable(
 
 /**
  * Draws a table with borders, and with its first row in bold. `cli-table3`, which the other tables use, is avoided
- * here, because it takes many seconds to measure cells of many lines.
+ * here, because it is slow at measuring cells of many lines.
  */
 function drawn(rows: readonly (readonly string[])[], widths: readonly number[], { bold }: Colours): string {
   const border = (left: string, between: string, right: string): string =>
@@ -125,8 +125,8 @@ function broken(text: string, width: number): string {
 }
 
 /**
- * Says which node accepted the write, and whether the writer sent a causal context. A blind write replaces nothing,
- * which explains why its value became a sibling.
+ * Says which node accepted the write, and whether the writer sent a causal context. A write without one (*blind*)
+ * replaces nothing, which explains why its value became a sibling.
  */
 export function originOf({ origin }: SiblingView): string {
   const role = origin.fallback ? " (fallback)" : "";
@@ -148,8 +148,8 @@ function clockOf({ clock }: SiblingView): string {
 }
 
 /**
- * A value for display: JSON is indented, control characters are escaped, binary data is hexadecimal, and long values
- * are truncated.
+ * A value for display: compact JSON is indented, control characters are escaped, binary data is hexadecimal, and long
+ * values are truncated.
  */
 export function valuePreview({ value, encoding }: SiblingView): string {
   if (encoding === "base64") return bytesPreview(value);

@@ -1,6 +1,6 @@
 /**
- * Tells the user how many keys are missing from a list that shows only the keys with conflicts to resolve, such as the
- * keys whose siblings merge automatically.
+ * A list of the keys with conflicts to resolve leaves out others that have siblings, such as those whose siblings merge
+ * automatically. This tells the user how many they are.
  */
 import type { ConflictViews } from "@kvorum/core";
 import type { Cli } from "../cli.js";

@@ -2,7 +2,7 @@
  * `kvorum resolve` at a terminal: shows one conflict after the other, or that of one key. For each, it explains why the
  * key has several versions, and shows how far they merge automatically. A resolution replaces only the versions that
  * were shown; in a last-write-wins bucket it also replaces those written since. Unless someone else has written the key
- * too, the resolution can be undone: in the dialog, and afterwards with `--undo` or in the console.
+ * too, the resolution can normally be undone: in the dialog, and for 30 days with `--undo` or in the console.
  */
 import { answersOf, choiceOfDocument, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../../terminal/exit.js";

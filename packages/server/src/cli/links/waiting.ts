@@ -33,9 +33,9 @@ export function listLinks(api: KvorumApi): Promise<LinkList> {
 }
 
 /**
- * Waits a few seconds at most for a link that was just added or resynced to connect, and returns its status. Before the
- * two clusters have connected, the status does not show whether that command has worked. The wait also ends if the link
- * is `diverged`, a state in which it refuses to replicate.
+ * Polls for a few seconds until a link that was just added or resynced has connected, and returns its status. Before
+ * the two clusters have connected, the status does not show whether that command has worked. The wait also ends if the
+ * link is `diverged`, a state in which it refuses to replicate.
  */
 export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Promise<LinkStatus> {
   let link = changed;

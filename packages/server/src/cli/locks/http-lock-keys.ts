@@ -44,8 +44,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       closed.throwIfAborted();
       const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
       // A PUT is conditional, and is not repeated here: if its first attempt has taken effect, the repetition would
-      // fail its condition, as if someone else held the lock. The client's lock implementation does the retry, and
-      // recognizes its own write.
+      // fail its condition, as if someone else held the lock. Any retry is left to the client's lock implementation,
+      // which reads the key to recognize its own write.
       if (!hasMoved || request.method === "PUT") throw error;
       return await http.send(request);
     }

@@ -47,7 +47,7 @@ export class ProcessTree {
     }
   }
 
-  /** Resolves when no descendant runs any more. */
+  /** Resolves when all descendants that have been found have ended. */
   async ended(): Promise<void> {
     for (this.#look(); this.#descendants.size > 0; this.#look()) await sleep(ENDED_LOOK_MS);
   }

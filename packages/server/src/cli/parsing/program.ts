@@ -136,7 +136,7 @@ const OTHERS = "Tools:";
 
 /**
  * Builds the command line's parser. If `asked` names the command that will run, normally only that command's module is
- * loaded, because loading all modules takes longer than most commands run.
+ * loaded, so that the command starts faster.
  */
 export async function buildProgram(cli: Cli, asked?: string): Promise<Command> {
   const program = new Command("kvorum")

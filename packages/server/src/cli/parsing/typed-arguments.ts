@@ -13,7 +13,7 @@ const PATH = /[<[](dir|file|path|destination)[>\]]/;
 
 /**
  * Makes a command accept arguments and options with fixed choices, and quorums such as `all`, in upper or lower case.
- * Those that take a single path also accept `~` for the home directory.
+ * An argument or option that takes a single path also accepts `~` for the home directory.
  */
 export function takeAsTyped(command: Command, { env }: Io): void {
   for (const each of [...command.options, ...command.registeredArguments]) {

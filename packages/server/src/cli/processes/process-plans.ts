@@ -93,7 +93,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
 
 type Settings = Partial<Record<SettingName, string | undefined>>;
 
-/** The settings that differ between the members, for the member at `index`, counted from 0. */
+/** The name, data directory and addresses of the member at `index`, counted from 0. */
 function memberAt(index: number, { name, http, listen, dynamodb, advertise, httpAdvertise }: NodeConfig, data: string) {
   const own = `${name}-${index + 1}`;
   return {
@@ -119,9 +119,9 @@ function textOf(value: unknown): string {
 }
 
 /**
- * How many members `start --processes` runs. `asked` is undefined for `auto`. Members are numbered from 1, and the
- * count must reach the highest number that has a data directory under `data`, because that member holds replicas until
- * it has left its cluster.
+ * How many members `start --processes` plans for. `asked` is undefined for `auto`. Members are numbered from 1. The
+ * count must include each one that has a directory under `data` and has not left its cluster, because such a member
+ * still holds replicas.
  */
 function countOf(asked: number | undefined, cores: number, data: string, name: string): number {
   const numbers = (existsSync(data) ? readdirSync(data) : []).flatMap((folder) => {
