@@ -192,11 +192,12 @@ function rankOf({ promptness }: Member): number {
 
 /**
  * How slow a member is, for choosing the one owner that should coordinate a partition's strongly consistent keys and
- * documents. It is the member's `Promptness.rank` (higher is worse) if it has been judged slow, and otherwise 0. A
- * member that is only late with a response keeps that role, so the other owners would forward requests to it anyway.
+ * documents. It is the member's `Promptness.rank` (higher is worse), or 0 if the member has only just fallen behind.
+ * Such a member keeps its role, so the other owners would forward requests to it anyway. But one that has not responded
+ * to a recent ping may have been slow for long, and have lost its role without this client's knowledge.
  */
 function slownessOf({ promptness }: Member): number {
-  return promptness.isSlow ? promptness.rank : 0;
+  return promptness.rank > 0 && (promptness.isSlow || !promptness.isFresh) ? promptness.rank : 0;
 }
 
 function isBetterUrl(a: Member, b: Member | undefined): boolean {

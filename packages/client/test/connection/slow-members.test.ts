@@ -81,6 +81,19 @@ test("a write goes to another member if the first says that it is slow, and noth
   expect([order, inbox.arrivals]).toEqual([["put at 1", "get at 1"], []]);
 });
 
+test("a strongly consistent write avoids a late proposer from which the client has not heard lately", async () => {
+  const { clock, nodes, inbox, client, first, pass } = await members();
+  clock.advance(2_000);
+  nodes[0].status = undefined;
+  const writing = client.put("b", "k", bytes(1), { consistent: true });
+  await pass(160);
+  expect(first.promptness).toMatchObject({ isLate: true, isSlow: false });
+  const asked = await inbox.take("put");
+  asked.reply(putDone());
+  await writing;
+  expect(asked.node).toBe(nodes[1]);
+});
+
 test("overlapping writes of a key leave a slow member only when it has answered those that it has", async () => {
   const { nodes, inbox, client, first } = await members();
   const calls = [client.put("b", "k", bytes(1))];

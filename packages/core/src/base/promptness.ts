@@ -189,6 +189,11 @@ export class Promptness {
     return this.unansweredMs >= SILENT_MS;
   }
 
+  /** Whether the peer has responded to a ping so recently that it cannot have been slow for long without notice. */
+  get isFresh(): boolean {
+    return this.clock.monotonicMs() - this.#answeredAtMs <= FRESH.staleMs;
+  }
+
   get unansweredMs(): number {
     return this.#unansweredMs ?? 0;
   }
