@@ -83,7 +83,8 @@ class LatencyRun {
   }
 
   /** The invariant that the request has violated, `kept` if none, and undefined if nothing is promised for it. */
-  #verdictOn({ caller, startMs, tookMs, error }: Timed): string | undefined {
+  #verdictOn(timed: Timed, requests: readonly Timed[]): string | undefined {
+    const { caller, startMs, tookMs, error } = timed;
     const dueMs = startMs + LATENCY_MAX_MS;
     if (this.#isSlow(caller.member, startMs, dueMs)) return undefined;
     const mayNeverFail = caller.entrance !== "http" && ["hang", "limp"].includes(this.#slowness.kind);
@@ -92,6 +93,9 @@ class LatencyRun {
     if (turn !== undefined && startMs < turn.startMs + NOTICE_MS) return undefined;
     if (error === undefined && tookMs <= LATENCY_MAX_MS) return "kept";
     if (turn === undefined) return "a-healthy-cluster-is-prompt";
+    const isInTime = (earlier: Timed): boolean => startMs + tookMs <= earlier.startMs + earlier.tookMs + LATENCY_MAX_MS;
+    const unnoticed = requests.filter((each) => each.startMs < turn.startMs + NOTICE_MS);
+    if (error === undefined && unnoticed.some((each) => waitsBehind(timed, each) && isInTime(each))) return undefined;
     return startMs < turn.endMs ? "a-slow-node-slows-nobody" : "a-recovery-slows-nobody";
   }
 
@@ -102,7 +106,7 @@ class LatencyRun {
     const fault = describeSlowness(this.#slowness);
     const groups = new Map<string, Timed[]>();
     for (const timed of requests) {
-      const verdict = this.#verdictOn(timed);
+      const verdict = this.#verdictOn(timed, requests);
       if (verdict === undefined) continue;
       if (verdict !== "kept" && stage.options.request === undefined) stage.tell(`${verdict}: ${this.#describe(timed)}`);
       const name = `${verdict} ${timed.kind.name} ${timed.caller.entrance}`;
@@ -146,4 +150,14 @@ class LatencyRun {
 function lingerMs(slowness: Slowness): number {
   if (slowness.kind === "slow-lines") return Math.max(slowness.inMs, slowness.outMs);
   return slowness.kind === "late-disk" ? Math.max(slowness.flushMs, slowness.readMs) : 0;
+}
+
+/**
+ * Whether `timed` must wait for the `earlier` request. A client keeps its writes of a plain key in order, so one that a
+ * slow member has received holds up the next (SPEC.md, "Slow nodes").
+ */
+function waitsBehind(timed: Timed, earlier: Timed): boolean {
+  const arePlainWrites = [timed, earlier].every(({ kind }) => kind.isWrite && kind.bucket === "values");
+  const isOfOneClient = timed.caller === earlier.caller && timed.caller.entrance !== "http";
+  return arePlainWrites && isOfOneClient && timed.keys.some((key) => earlier.keys.includes(key));
 }
