@@ -6,10 +6,10 @@ import { ConfigError } from "./config-error.js";
 import type { Address } from "./address.js";
 import type { Engine } from "./engine.js";
 import { refuseExposure } from "./exposure.js";
-import { withReachableAddresses } from "./resolve-config.js";
+import { invalidSetting, withReachableAddresses } from "./resolve-config.js";
 import { schema, toNodeConfig } from "./schema.js";
 import type { NodeConfig } from "./node-config.js";
-import { settingNames, settingOf } from "./settings.js";
+import { settingNames, settingOf, type SettingName } from "./settings.js";
 
 /**
  * The settings of an embedded node. Durations are texts such as `200ms`, `10s` or `3h`. Addresses are `host:port`. In
@@ -148,9 +148,10 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
   const parsed = schema.safeParse(settings);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
-    const option = optionName(String(issue?.path[0] ?? "data"));
+    const name = String(issue?.path[0] ?? "data") as SettingName;
+    const option = optionName(name);
     if (!given.has(option)) throw new ConfigError(`${option} is missing`);
-    throw new ConfigError(`${option} is ${JSON.stringify(given.get(option))}: ${issue?.message ?? "not allowed"}`);
+    throw invalidSetting(name, { origin: option, value: given.get(option) }, issue?.message);
   }
   if (options.listen === undefined && (options.seeds?.length ?? 0) > 0) {
     throw new ConfigError(

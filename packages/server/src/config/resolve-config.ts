@@ -86,8 +86,12 @@ function parseSettings(raw: ReadonlyMap<SettingName, RawSetting>): Settings {
   if (found === undefined) {
     throw new ConfigError(`${name} is missing: give --${name}, ${environmentName(name)}, or ${name} in a config file`);
   }
-  const value = settingOf(name).secret === true ? "not valid" : show(found.value);
-  throw new ConfigError(`${found.origin} is ${value}: ${issue?.message ?? "not allowed"}`);
+  throw invalidSetting(name, found, issue?.message);
+}
+
+/** The error for a setting's invalid value. It does not quote a secret, because errors end up in logs. */
+export function invalidSetting(name: SettingName, { origin, value }: RawSetting, why = "not allowed"): ConfigError {
+  return new ConfigError(`${origin} is ${settingOf(name).secret === true ? "not valid" : show(value)}: ${why}`);
 }
 
 /**

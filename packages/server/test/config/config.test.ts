@@ -8,6 +8,7 @@ import { formatAddress, isWildcard, parseAddress } from "../../src/config/addres
 import { ConfigError } from "../../src/config/config-error.js";
 import { parseDuration } from "@kvorum/core/checks";
 import { formatDuration } from "../../src/config/duration.js";
+import { openConfigOf } from "../../src/config/open-options.js";
 import { resolveConfig } from "../../src/config/resolve-config.js";
 import { formatSize, parseSize } from "../../src/config/size.js";
 import { environmentName, settingNames } from "../../src/config/settings.js";
@@ -398,4 +399,9 @@ test("values may have capitals, and white space around them", () => {
     KVORUM_HTTP: "127.0.0.1:9 ",
   };
   expect(resolve(needed, env).config).toMatchObject({ logLevel: "warn", hints: false, replicas: 5, http: { port: 9 } });
+});
+
+test("an embedded node's error does not quote a malformed join token", () => {
+  const opening = () => openConfigOf({ data: "unused", joinToken: "kv_almost-the-secret" });
+  expect(opening).toThrow("joinToken is not valid");
 });
