@@ -196,7 +196,11 @@ export class NodeTransport implements Transport {
 
   async subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage> {
     const { api, primitives } = this.#options;
-    const said = await this.#ask<SubscriptionSaid>(options, (_, reply) => api.subscriptions.serve(request, reply));
+    const said = await this.#ask<SubscriptionSaid>(
+      options,
+      (_, reply) => api.subscriptions.serve(request, reply),
+      request,
+    );
     return workPageOf(primitives.text, said);
   }
 

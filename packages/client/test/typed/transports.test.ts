@@ -29,6 +29,7 @@ test('closing an embedded node gives the effect "unknown" to the writes that the
   const { node, primitives, close } = await memoryNode();
   const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
   node.get = node.put = node.transact = node.setBucketConfig = node.deleteBucket = (): void => {};
+  node.subscriptions.serve = (): void => {};
   const value = new Uint8Array(1);
   const writes = [
     transport.put("b", "k", value, {}),
@@ -36,6 +37,7 @@ test('closing an embedded node gives the effect "unknown" to the writes that the
     transport.transact([{ op: "put", bucket: "b", key: "k", value }], {}),
     transport.setBucketConfig("b", { ttl: 60 }, {}),
     transport.deleteBucket("b", {}),
+    transport.subscription({ kind: "delete-subscription", bucket: "b", name: "s" } as never, {}),
   ].map(rejection);
   const others = [transport.get("b", "k", {}), transport.transact([{ op: "get", bucket: "b", key: "k" }], {})].map(
     rejection,
