@@ -2,7 +2,7 @@
  * Throttles a *burst*: the calls that reach an adapter in the same tick of the event loop. An adapter makes Kvorum the
  * storage of another library, such as Keyv, and those libraries turn a bulk call into thousands of single ones. These
  * then run as a bucket's `putMany` does: a few hundred at a time, with a limit on the bytes in flight, and each call's
- * timeout begins only when it is sent.
+ * timeout begins only when its turn has come.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../base/errors.js";

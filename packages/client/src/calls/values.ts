@@ -79,9 +79,9 @@ export function encodedEdit<T>(
  * without knowing the schema. The bucket's settings are requested each time and not cached, because another program may
  * have just added an index, and begun to rewrite the stored values for it.
  *
- * A web page that is being unloaded cannot wait for the response. It uses the indexes in the program's options for the
- * bucket. It takes the merge rules from the remembered read whose causal context is `context`, or else from those
- * options. If the token may not read the settings, there are no paths.
+ * A web page that is being hidden or unloaded does not wait for the response, because it may never run again. It uses
+ * the indexes in the program's options for the bucket. It takes the merge rules from the remembered read whose causal
+ * context is `context`, or else from those options. If the token may not read the settings, there are no paths.
  */
 export function pointersOf(
   { name, transport, options }: Place<unknown>,

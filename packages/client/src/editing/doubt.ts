@@ -1,7 +1,7 @@
 /**
  * The checks that decide whether an editor may retry a save that has had no response for so long that the cluster may
- * have forgotten its idempotency key. They look at the stored document. Only if that proves nothing, and a second save
- * could be applied twice, must the user choose (I1252).
+ * have forgotten its idempotency key. They look at the stored document. Only if that proves nothing, and a retry could
+ * apply the save twice, must the user choose (I1252).
  */
 import {
   canonicalJson,

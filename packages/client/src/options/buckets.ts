@@ -111,7 +111,10 @@ export interface RangeOptions<T>
   readonly pageSize?: number | undefined;
 }
 
-/** Options of `batch`. `timeout` applies to each operation, from the moment when it is sent. */
+/**
+ * Options of `batch`. Each operation has its own `timeout`. The time in which it waits for the batch's earlier
+ * operations does not count.
+ */
 export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<PutOptions, "w" | "sloppy"> {}
 
 /**

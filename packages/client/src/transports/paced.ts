@@ -1,6 +1,6 @@
 /**
  * The transport for one bulk call, such as `getMany` or `putMany`. It limits the bytes in flight: each get or put waits
- * until those before it have left enough room. A request's timeout begins only when it is sent, so those at the end of
+ * until those before it have left enough room. A request's timeout begins only after that wait, so those at the end of
  * a long list do not time out while they wait.
  */
 import { sharedLimits } from "@kvorum/core/client";

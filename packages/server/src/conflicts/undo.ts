@@ -1,8 +1,10 @@
 /**
  * Undoes the resolution of a conflict, without reverting any other write (I238). It is not enough that the key holds no
  * other version: a later write may have expired, and a later delete's tombstone may be gone. So the key's state must
- * show that the resolution was its last write. Only a resolution that deleted the key can be undone without that proof,
- * once its tombstone has been garbage-collected.
+ * show that the resolution was its last write.
+ *
+ * A resolution that deleted the key needs no such proof once its tombstone has been garbage-collected, because nothing
+ * is stored that the undo could overwrite. A later write and delete that were garbage-collected too go unnoticed.
  */
 import {
   asRestoring,

@@ -1,7 +1,6 @@
 /**
  * The commands `import` and `export`. They print each key that they reject or skip, so that the user knows what is
- * missing. The exceptions are an import's expired values, and its records that repeat an earlier record's key, of which
- * only the numbers are printed.
+ * missing. An import only counts the records whose value has expired, and those that repeat an earlier record's key.
  */
 import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";
