@@ -212,17 +212,20 @@ export class RetryingTransport extends TransportAround {
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
     const first: { -readonly [K in "timeoutMs" | "limitMs" | "isImpatient"]?: CallOptions[K] } = options;
+    const sinceMs = call.endMs - leftMs;
     if (options.bulk !== undefined) call.window.began(options.bulk);
     first.limitMs = limitMs(call, leftMs);
     first.timeoutMs = firstAttemptMs(options, attemptMs(call, Math.max(LEFT_MIN_MS, leftMs)));
     if (options.consistent === true) first.isImpatient = true;
     return run(options).then(
       (value) => {
-        call.window.leave(false, options.bulk);
+        call.window.leave(sinceMs, false, options.bulk);
         return value;
       },
       (error: unknown) =>
-        this.#runAgain(options, call, run, error).finally(() => call.window.leave(isTemporary(error), options.bulk)),
+        this.#runAgain(options, call, run, error).finally(() =>
+          call.window.leave(sinceMs, isTemporary(error), options.bulk),
+        ),
     );
   }
 

@@ -1,6 +1,7 @@
 /** A client with too many calls lets them wait as long as their time allows. */
 import { beforeEach, expect, test, vi } from "vitest";
 import { CallWindow, type Bulk } from "../../src/base/waits/call-window.js";
+import { now } from "../../src/base/waits/time.js";
 import { takeForReal } from "../fake-time.js";
 import { rejection } from "../rejection.js";
 
@@ -15,7 +16,7 @@ async function request(window: CallWindow, timeoutMs: number): Promise<"answered
   const endMs = performance.now() + timeoutMs;
   if (!window.tryEnter() && (await window.enter(timeoutMs, ends).catch(() => true))) return "refused";
   await new Promise((resolve) => setTimeout(resolve, 100));
-  window.leave();
+  window.leave(now() - 100);
   return performance.now() <= endMs ? "answered" : "too late";
 }
 
@@ -26,7 +27,7 @@ test("lets next steps in first, and each kind in the order of its arrival", asyn
   let entered = "";
   for (const name of "aXbY") void window.enter(60_000, ends, name < "a").then(() => (entered += name));
   for (const expected of ["X", "XY", "XY", "XYa", "XYab", "XYab"]) {
-    window.leave();
+    window.leave(0);
     await Promise.resolve();
     expect(entered).toBe(expected);
   }
@@ -65,27 +66,28 @@ test("a call that is aborted while it waits, or before, leaves no trace", async 
   expect(await rejection(window.enter(60_000, { ...ends, signal: caller.signal }))).toMatchObject({
     message: "enough",
   });
-  window.leave();
+  window.leave(0);
   expect(window.tryEnter()).toBe(true);
 });
 
 /**
- * A cluster that serves one request every 5 ms, and then needs `delayMs` more for each, as for a slow disk. Its `call`
+ * A cluster that serves one request every `workMs`, and then needs `delayMs` more for each, as for a slow disk. Its `call`
  * resolves with the milliseconds that a call took, or Infinity if the window refused it.
  */
 function modelCluster() {
   const window = new CallWindow(128);
-  const model = { freeAtMs: 0, delayMs: 0, sent: [] as number[], calls: 0, call, arrive };
+  const model = { freeAtMs: 0, workMs: 5, delayMs: 0, sent: [] as number[], calls: 0, call, arrive };
   async function call(bulk?: Bulk): Promise<number> {
     const number = model.calls++;
     const startMs = performance.now();
     const patience = { timeoutMs: 5_000, bulk };
     if (!window.tryEnter() && (await window.enter(5_000, ends, false, patience).catch(() => true))) return Infinity;
     if (bulk !== undefined) window.began(bulk);
+    const sentMs = now();
     model.sent.push(number);
-    model.freeAtMs = Math.max(model.freeAtMs, performance.now()) + 5;
+    model.freeAtMs = Math.max(model.freeAtMs, performance.now()) + model.workMs;
     await new Promise((resolve) => setTimeout(resolve, model.freeAtMs + model.delayMs - performance.now()));
-    window.leave(false, bulk);
+    window.leave(sentMs, false, bulk);
     return performance.now() - startMs;
   }
   async function arrive(perSecond: number, seconds: number): Promise<Promise<number>[]> {
@@ -121,6 +123,14 @@ test("a flood keeps enough requests in flight if each has to wait for a slow dis
   cluster.delayMs = 600;
   void (await cluster.arrive(400, 7));
   expect(await countWithin(1_000, await cluster.arrive(400, 4))).toBeGreaterThan(0.65 * 4 * 200);
+});
+
+test("a flood lowers its limit again if the first requests were cheaper than the later ones", async () => {
+  const cluster = modelCluster();
+  void (await cluster.arrive(400, 3));
+  cluster.workMs = 15;
+  void (await cluster.arrive(400, 8));
+  expect(await countWithin(600, await cluster.arrive(400, 3))).toBeGreaterThan((0.9 * 3_000) / cluster.workMs);
 });
 
 test("a bulk call that has begun is not shed by a flood, and does not prolong it", async () => {

@@ -35,7 +35,7 @@ export class FloodWatch {
    * count, because otherwise their timeouts would hide the growth.
    */
   #growth = 0;
-  #heldBack = 0;
+  #adjustment = 0;
   #served = 0;
   #sampledAtMs = 0;
   #rises = 0;
@@ -72,12 +72,12 @@ export class FloodWatch {
   }
 
   /**
-   * Says how many requests wait only because the limit on requests in flight was lowered. They are no growth, or the
-   * suspicion of a flood would confirm itself.
+   * From now on, the queue counts as longer by `count`, in place of the last such number. That adds requests which wait
+   * elsewhere or, if negative, leaves some out.
    */
-  holdsBack(count: number): void {
-    this.#growth -= count - this.#heldBack;
-    this.#heldBack = count;
+  adjust(count: number): void {
+    this.#growth += count - this.#adjustment;
+    this.#adjustment = count;
   }
 
   /** Whether the queue must refuse its oldest request. Ask this whenever the queue might move. */

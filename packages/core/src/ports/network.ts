@@ -78,6 +78,17 @@ export interface NetworkHandler {
 }
 
 /**
+ * The queue in which clients' requests wait before they reach the node's admission. Each of the two sees only a part of
+ * a flood's growth, so admission judges both, and they shed together (decision 115).
+ */
+export interface PortQueue {
+  /** How many requests wait, plus all that it has ever refused. */
+  readonly withheld: number;
+  /** Begins a flood in this queue, or prolongs it. */
+  shed(): void;
+}
+
+/**
  * The network port. It sends messages (frames) to each address in order and at most once. If a frame is lost, so are
  * all later ones on that connection. Frames sent in one turn of the event loop leave together. Each address has a
  * bounded queue, and frames that do not fit are refused.
@@ -108,5 +119,6 @@ export interface Network {
    * As long as it changes, the process is still working through a backlog.
    */
   readonly queued?: number | undefined;
+  readonly portQueue?: PortQueue | undefined;
   close(done: () => void): void;
 }

@@ -22,6 +22,7 @@ export function heldBack(network: Network, isHeld: () => boolean, isAvoided?: (t
     get queued() {
       return network.queued;
     },
+    portQueue: network.portQueue,
     close: (done) => network.close(done),
   };
 }

@@ -10,7 +10,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "node:timers";
-import { FloodWatch, limits, type Failure } from "@kvorum/core";
+import { FloodWatch, limits, type Failure, type PortQueue } from "@kvorum/core";
 
 /**
  * The accept backlog for `listen`, in place of Node's default of 511. A client that finds the backlog full retries only
@@ -72,7 +72,7 @@ export interface Waiter {
   proceed(): void;
 }
 
-class RequestQueue {
+class RequestQueue implements PortQueue {
   /**
    * A counter that rises at the end of each turn of the event loop in which the queue was used. By it, a connection can
    * tell whether it was already let through in the current turn, so that its further requests of that turn begin
@@ -97,6 +97,15 @@ class RequestQueue {
    */
   #busySinceMs: number | undefined;
   #endComes = false;
+  #refused = 0;
+
+  get withheld(): number {
+    return this.#waiting.size + this.#refused;
+  }
+
+  shed(): void {
+    this.watch.confirm(performance.now());
+  }
 
   /**
    * Whether the queue has been busy for so long that a client which closes its connection before its request begins has
@@ -189,8 +198,10 @@ class RequestQueue {
     for (const waiter of this.#waiting) {
       if (this.#places === 0) break;
       this.#waiting.delete(waiter);
-      if (waiter.isLate()) this.#late.add(waiter);
-      else {
+      if (waiter.isLate()) {
+        this.#late.add(waiter);
+        this.#refused++;
+      } else {
         this.#places--;
         this.taken++;
         this.watch.served();

@@ -219,6 +219,18 @@ test("I2500: during a flood, the requests that begin are fresh", async () => {
   requestQueue.watch.confirm(-Infinity);
 });
 
+test("I2500: the queue sheds when the node is flooded, and tells it how many requests it has withheld", async () => {
+  const { withheld } = requestQueue;
+  const isLate = (): boolean => isTooLate(200, 5_000);
+  expect(isLate()).toBe(false);
+  requestQueue.shed();
+  const refused = new Promise<void>((proceed) => requestQueue.add({ isLate, proceed }));
+  expect(requestQueue.withheld).toBe(withheld + 1);
+  await refused;
+  expect(requestQueue.withheld).toBe(withheld + 1);
+  requestQueue.watch.confirm(-Infinity);
+});
+
 test("stops reading a member's requests while many connections wait to be accepted, and reads them all afterwards", async () => {
   const world = new TcpWorld({}, { clock });
   const node = await world.endpoint("a");

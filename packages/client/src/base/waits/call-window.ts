@@ -185,24 +185,25 @@ export class CallWindow {
   }
 
   /**
-   * Frees the slot of a request that has ended, and lets queued requests start. `hasFailed` says that the request has
+   * Frees the slot that a request has held since `sinceMs`, and lets queued requests start. `hasFailed` says that the request has
    * ended with a temporary error, such as a timeout. Such a request does not count as served when the client judges
    * whether the cluster keeps up.
    */
-  leave(hasFailed = false, bulk?: Bulk): void {
+  leave(sinceMs: number, hasFailed = false, bulk?: Bulk): void {
     if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;
     this.#running--;
     if (!this.#flood.isActive && this.#newCalls.first === undefined) return this.#admitNextSteps();
     const nowMs = now();
     if (hasFailed) this.#watch.failed();
-    this.#flood.ended(nowMs, this.#running, hasFailed);
+    this.#flood.ended(nowMs, sinceMs, this.#running, hasFailed);
     this.#admitNextSteps();
     this.#admitNewCalls(nowMs);
     this.#countHeldBack();
   }
 
+  /** The calls that wait only because the limit was lowered are no growth, or a suspicion would confirm itself. */
   #countHeldBack(): void {
-    this.#watch.holdsBack(Math.max(0, this.callsMax - this.#running));
+    this.#watch.adjust(Math.min(0, this.#running - this.callsMax));
   }
 
   #admitNewCalls(nowMs: number): void {

@@ -1,4 +1,5 @@
 /** Creates all parts of a node and connects them. */
+import type { Network } from "../../ports/network.js";
 import { heldBack } from "../../ports/no-network.js";
 import type { Journal } from "../../receipts/journal.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -83,6 +84,7 @@ export class NodeParts {
   readonly deadlines: Deadlines;
   readonly budget: Budget;
   readonly epochs: InFlightEpochs;
+  readonly network: Network;
   readonly calls: Calls;
   readonly peers: Peers;
   readonly membership: Membership;
@@ -183,9 +185,9 @@ export class NodeParts {
       memberTable: () => membership.memberTable,
     }));
     const isAvoided = (address: string): boolean => original.isAvoided(address);
-    const network =
+    this.network =
       options.addresses.original.length === 0 ? options.network : heldBack(options.network, () => false, isAvoided);
-    this.calls = new Calls(network, clock, this.epochs);
+    this.calls = new Calls(this.network, clock, this.epochs);
     const { deadlines, budget, epochs, calls } = this;
 
     // Create the parts that know the cluster: its members, the buckets' settings, and each partition's owners.

@@ -68,6 +68,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     faults,
     refusal,
     hasLeft: () => parts.rebalancing.departure.isRemoved,
+    portQueue: parts.network.portQueue,
   });
   return { intake, coordinator, replicaService, sharedService };
 }

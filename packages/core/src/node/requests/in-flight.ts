@@ -14,7 +14,9 @@ import { FloodLimit } from "../../base/flood-limit.js";
 import { FloodWatch } from "../../base/flood-watch.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
+import type { PortQueue } from "../../ports/network.js";
 import type { Reply } from "../api/api.js";
+import type { RequestSource } from "../api/request.js";
 
 const RETRY_AFTER_MS = 1_000;
 const CHECK_MS = 50;
@@ -66,6 +68,12 @@ export class InFlight {
   #lateAtMs = -Infinity;
   /** How many checks were late since the node has become busy, in a row or not. */
   #busyChecks = 0;
+  /**
+   * How many more requests have come over plain HTTP than from client libraries since the node has become busy. If most
+   * have, the node does what a library does for its own calls: it lowers the limit as soon as it suspects a flood, and
+   * sheds after a shorter wait. Either would only make a library's attempts fail, and move to other nodes.
+   */
+  #plainLead = 0;
   readonly #watch = new FloodWatch(CALM_MS);
   /** The least that the limit may fall to. */
   readonly #floor: FloodLimit;
@@ -78,9 +86,12 @@ export class InFlight {
     readonly max: number,
     readonly clock: Clock,
     private readonly onIdle?: () => void,
+    private readonly portQueue?: PortQueue,
   ) {
     this.#limit = Math.min(limits.requestsInFlightMin, max);
-    this.#floor = new FloodLimit(this.#limit, (nowMs) => this.#watch.isFlooded(nowMs));
+    this.#floor = new FloodLimit(this.#limit, (nowMs) =>
+      this.#plainLead > 0 ? this.#watch.isSuspected(nowMs) : this.#watch.isFlooded(nowMs),
+    );
   }
 
   /** How many requests may be in flight now. */
@@ -104,12 +115,13 @@ export class InFlight {
     }
     this.#count++;
     if (!this.#isChecking) this.#checkLater();
+    const sinceMs = this.clock.monotonicMs();
     let isAnswered = false;
     return (outcome) => {
       assert(!isAnswered, "a request is answered once");
       isAnswered = true;
       this.#count--;
-      if (this.#isWatching) this.#ended(outcome);
+      if (this.#isWatching) this.#ended(sinceMs, outcome);
       if (this.#count === 0) this.onIdle?.();
       reply(outcome);
       if (this.#waiting.size > 0) this.#admit();
@@ -132,6 +144,11 @@ export class InFlight {
     });
   }
 
+  /** Says where a request that is about to enter comes from. */
+  comesFrom(via: RequestSource): void {
+    if (via !== "node") this.#plainLead += via === "http" || via === "dynamodb" ? 1 : -1;
+  }
+
   /** Whether the node is busy or flooded. Otherwise its requests need not read the clock for {@link FloodWatch}. */
   get #isWatching(): boolean {
     return this.#lateAtMs > -Infinity || this.#floor.isActive;
@@ -142,15 +159,15 @@ export class InFlight {
     return this.#lateAtMs > -Infinity && this.#busyChecks >= LATE_CHECKS;
   }
 
-  #ended(outcome: Outcome<unknown>): void {
+  #ended(sinceMs: number, outcome: Outcome<unknown>): void {
     const nowMs = this.clock.monotonicMs();
     const hasTimedOut = !outcome.ok && outcome.failure.code === "quorum-not-met";
     if (!hasTimedOut) this.#watch.served();
     const isOverloaded = this.#lateChecks >= LATE_CHECKS;
     // A node that works in vain would not let a burst complete either. And a flood lasts until its requests have drained.
-    const isDraining = this.#floor.isActive && this.#count > this.#floor.limit;
+    const isDraining = this.#watch.isFlooded(nowMs) && this.#count > this.#floor.limit;
     if ((isOverloaded && hasTimedOut) || (this.#isBusy && isDraining)) this.#watch.confirm(nowMs);
-    this.#floor.ended(nowMs, this.#count, hasTimedOut);
+    this.#floor.ended(nowMs, sinceMs, this.#count, hasTimedOut);
     // The next periodic check may be seconds late, so a flood's limit applies at once.
     const { limit, isActive } = this.#floor;
     this.#limit = this.#isBusy && isActive ? limit : Math.max(this.#limit, limit);
@@ -179,9 +196,14 @@ export class InFlight {
   }
 
   #refuseLate(): void {
-    const latestMs = this.clock.monotonicMs() - limits.requestWaitMs;
+    const nowMs = this.clock.monotonicMs();
+    const isFlooded = this.#watch.isFlooded(nowMs);
+    // A suspicion lowers the limit, but is too little to refuse a request.
+    if (this.#floor.isActive && !isFlooded) return;
     for (const waiting of this.#waiting) {
-      if (waiting.sinceMs > latestMs) return;
+      const waitedMs = nowMs - waiting.sinceMs;
+      const isShed = isFlooded && this.#plainLead > 0 && this.#watch.sheds(nowMs, waitedMs, limits.requestTimeoutMs);
+      if (!isShed && waitedMs < limits.requestWaitMs) return;
       this.#waiting.delete(waiting);
       waiting.refuse();
     }
@@ -189,7 +211,10 @@ export class InFlight {
 
   #refuse<T>(reply: Reply<T>): void {
     const nowMs = this.clock.monotonicMs();
-    if (this.#watch.isFlooded(nowMs)) this.#watch.confirm(nowMs);
+    if (this.#watch.isFlooded(nowMs)) {
+      this.#watch.confirm(nowMs);
+      this.portQueue?.shed();
+    }
     const detail = `this node works on ${this.#count} requests already; try again shortly, or ask another node`;
     reply(fail("overloaded", detail, "none", { retryAfterMs: RETRY_AFTER_MS }));
   }
@@ -222,13 +247,15 @@ export class InFlight {
 
   #watchForFlood(isLate: boolean): void {
     const nowMs = this.clock.monotonicMs();
+    this.#watch.adjust(this.portQueue?.withheld ?? 0);
     if (isLate) {
       if (this.#lateAtMs === -Infinity) {
         this.#watch.arrived(nowMs, true);
-        this.#busyChecks = 0;
+        this.#busyChecks = this.#plainLead = 0;
       }
       this.#lateAtMs = nowMs;
       this.#busyChecks++;
+      this.#floor.overloaded();
     } else if (nowMs - this.#lateAtMs > BUSY_MS) {
       this.#lateAtMs = -Infinity;
     }

@@ -21,6 +21,7 @@ import { HAS_LEFT } from "../membership/members/refusals.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
 import { isUnconfirmed } from "../plans/unconfirmed-refusals.js";
+import type { PortQueue } from "../../ports/network.js";
 import { InFlight } from "./in-flight.js";
 import { PAGE_RETRY_MS, PageTurns } from "./page-turns.js";
 import type { RequestLog } from "./request-log.js";
@@ -39,6 +40,7 @@ export interface IntakeOptions {
   readonly refusal: () => Outcome<never> | undefined;
   /** Whether this member has recorded its own removal. */
   readonly hasLeft: () => boolean;
+  readonly portQueue: PortQueue | undefined;
 }
 
 /**
@@ -72,7 +74,12 @@ export class Intake {
   constructor(options: IntakeOptions) {
     this.#options = options;
     const { requestsInFlightMax, memoryGauge } = options.settings;
-    this.#inFlight = new InFlight(requestsInFlightMax, options.clock, () => memoryGauge?.releaseReserved());
+    this.#inFlight = new InFlight(
+      requestsInFlightMax,
+      options.clock,
+      () => memoryGauge?.releaseReserved(),
+      options.portQueue,
+    );
     this.#onOver = (request) => options.requestLog.over(request);
     this.#lists = new PageTurns(options.clock, (running) => running < limits.pagesAtOnceMax);
     this.#valueReads = new PageTurns(
@@ -117,6 +124,7 @@ export class Intake {
     const answering = this.#answering(request, reply, bytesOf);
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answering(refusal);
+    this.#inFlight.comesFrom(request.via);
     this.#inFlight.enterInTurn(answering, (answer) => {
       this.#whenTimeIsKnown(request.deadlineAtMs, () => this.#confirming(request.deadlineAtMs, answer, begin));
     });
@@ -161,8 +169,10 @@ export class Intake {
     begin: (leftMs: number, answer: Reply<Transacted>) => void,
   ): void {
     const held = isInFrame(options.via) ? valueBytesOf(operations) : 0;
-    if (operations.some(isWrite)) this.takeWrites(held, options.timeoutMs, reply, begin);
-    else this.takeValues(options, reply, begin, ({ results }) => valueBytesOf(results));
+    if (!operations.some(isWrite))
+      return this.takeValues(options, reply, begin, ({ results }) => valueBytesOf(results));
+    this.#inFlight.comesFrom(options.via);
+    this.takeWrites(held, options.timeoutMs, reply, begin);
   }
 
   /**
@@ -239,6 +249,7 @@ export class Intake {
     begin: (leftMs: number, answer: Reply<T>) => void,
     bytesOf: (result: T) => number,
   ): void {
+    this.#inFlight.comesFrom(via);
     if (this.#gaugeFor(via) === undefined) return this.takeTimed(timeoutMs, reply, begin);
     this.takeTimed(timeoutMs, reply, (leftMs, answer) =>
       this.#valueReads.take<T>(leftMs, (outcome) => answer(this.#unlessShort(via, outcome, bytesOf)), begin),

@@ -36,6 +36,7 @@ import {
   type Remote,
   type Message,
   type Network,
+  type PortQueue,
   type Proof,
   type SendResult,
   type SessionOwner,
@@ -186,6 +187,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   get queued(): number {
     return requestQueue.taken;
+  }
+
+  get portQueue(): PortQueue {
+    return requestQueue;
   }
 
   obstacleAt(address: Address): string | undefined {
