@@ -8,7 +8,7 @@ import { limits } from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 import { callerAt, clientOver, transportAt } from "./callers.js";
-import { fillBuckets, keyNumbered, KEYS, requestKinds, type RequestKind } from "./requests.js";
+import { contendedTransaction, fillBuckets, keyNumbered, KEYS, requestKinds, type RequestKind } from "./requests.js";
 import { Stage, type SlowOptions } from "./stage.js";
 
 /** Who sends the flood. The requests take turns among the clients of an entry. */
@@ -20,8 +20,14 @@ const senders: Record<string, (world: SimulatedWorld) => Promise<Kvorum[]>> = {
   http: async (world) => world.names.map((member) => bareCallerAt(world, member)),
   several: async (world) => Promise.all(world.names.map(async (at) => (await clientOver(world, "tcp", `c${at}`)).kv)),
 };
-/** All kinds together, and each alone. The number of senders has no common factor with that of the mixes. */
-const mixes: readonly (readonly RequestKind[])[] = [requestKinds, ...requestKinds.map((kind) => [kind])];
+/**
+ * All kinds together, each alone, and transactions that all meet at one key. The number of senders has no common factor
+ * with that of the mixes.
+ */
+const mixes: readonly (readonly RequestKind[])[] = [
+  requestKinds,
+  ...[...requestKinds, contendedTransaction].map((kind) => [kind]),
+];
 
 /** What each member needs for a message, a timer or an answer of its disk. */
 const TASK_MS = 1;
@@ -36,6 +42,7 @@ const MEASURE_MS = 1_500;
  * requests builds up and drains again.
  */
 const ONSET_MS = 5_000;
+const ONSET_MAX_MS = 30_000;
 const JUDGED_MS = 3_000;
 const FRESH_MS = 1_000;
 const SERVED_SHARE_MIN = 0.7;
@@ -91,7 +98,7 @@ export function runFlood(seed: number, options: SlowOptions): Promise<RunSummary
     const capacity = await closedLoop(world, send);
     stage.tell(`${name}: the cluster serves ${Math.round(capacity)} requests a second`);
     const windowMs = (1_000 * clients.length * limits.clientCallsInFlightMax) / capacity;
-    const onset = await arrive(2 * capacity, ONSET_MS + 2 * windowMs);
+    const onset = await arrive(2 * capacity, Math.min(ONSET_MAX_MS, ONSET_MS + 2 * windowMs));
     const flood = await arrive(2 * capacity, JUDGED_MS);
     const recovery = await arrive(CALM_SHARE * capacity, RECOVERY_MS);
     const calm = await Promise.all(await arrive(CALM_SHARE * capacity, 1_000));
@@ -113,7 +120,7 @@ export function runFlood(seed: number, options: SlowOptions): Promise<RunSummary
 function bareCallerAt(world: SimulatedWorld, member: string): Kvorum {
   // An arrival is free. As a task of the crawling process it would cost as much as a whole batch of work, even if it is
   // refused. Real arrivals wait in the server's request queue, which the simulator does not have.
-  const transport = transportAt(world, member, { run: (task) => task() });
+  const transport = transportAt(world, member, { run: (task) => task() }, "http");
   const transact = transport.transact.bind(transport);
   // The layer that retries would give a commit its idempotency key.
   transport.transact = (operations, options) =>

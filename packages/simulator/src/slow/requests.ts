@@ -72,6 +72,10 @@ export const requestKinds: readonly RequestKind[] = [
   writing("transaction", "accounts", 2, transfer),
 ];
 
+export const contendedTransaction: RequestKind = writing("transaction on one key", "accounts", 0, (kv) =>
+  transfer(kv, [keyNumbered(0)]),
+);
+
 export function keyNumbered(number: number): string {
   return `key-${String(number).padStart(2, "0")}`;
 }

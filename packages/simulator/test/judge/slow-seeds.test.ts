@@ -30,6 +30,10 @@ it.each([
   ["flood", 11],
   // Three clients send consistent puts, which time out if their windows stay full.
   ["flood", 14],
+  // The first reads of transactions arrive alone, and make the capacity seem higher than it is.
+  ["flood", 15],
+  // All transactions meet at one key.
+  ["flood", 50],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],

@@ -3,10 +3,22 @@
  * first to commit could change what the others have read, and make them run again. A transaction's *turn* is the time
  * in which it is first in the queues of all its keys. No guarantee depends on this order, so a turn ends by itself
  * after `TURN_MS`, and a function that hangs delays the others only briefly.
+ *
+ * During a flood, a transaction that has waited for more than a moment is refused when its turn comes (decision 115). The
+ * growth of all unfinished transactions shows a flood. That of the queues would not: a burst joins them only gradually,
+ * as its first reads end.
  */
+import { FloodWatch } from "@kvorum/core/client";
+import { OverloadedError } from "../../base/errors.js";
 import { systemClock } from "../../base/system-clock.js";
+import { now } from "../../base/waits/time.js";
 
 const TURN_MS = 500;
+/** A flood has ended when no transaction was refused for this long. A contended key serves only a few in a second. */
+const CALM_MS = 3_000;
+const RETRY_AFTER_MS = 1_000;
+const SHED =
+  "this client begins transactions on the same keys faster than they end, so this one was refused; slow down";
 
 export interface KeyTurn {
   /**
@@ -14,6 +26,11 @@ export interface KeyTurn {
    * of its keys have finished. One that is still running `TURN_MS` after it was allowed to proceed counts as finished.
    */
   readonly begun: Promise<void>;
+  /**
+   * Call this after a wait for `begun`. How long that may take during a flood depends on `timeoutMs`.
+   * @throws OverloadedError if it has taken longer.
+   */
+  readonly throwIfShed: (timeoutMs: number) => void;
   end(): void;
 }
 
@@ -29,6 +46,19 @@ export class KeyTurns {
    * instead of sending a commit that would probably fail (`mayChange`).
    */
   readonly #lastWrite = new Map<string, Promise<void>>();
+  readonly #watch = new FloodWatch(CALM_MS);
+  /** How many transactions wait for their turn. */
+  #waiting = 0;
+
+  /** Call this when a transaction begins, before its keys are known. */
+  arrived(): void {
+    this.#watch.arrived(now(), this.#waiting === 0);
+  }
+
+  /** Call this when a transaction has ended, unless it has timed out or was refused. */
+  served(): void {
+    this.#watch.served();
+  }
 
   isTaken(names: readonly string[]): boolean {
     return names.some((name) => this.#last.has(name));
@@ -47,7 +77,13 @@ export class KeyTurns {
   take(names: readonly string[], written = names): KeyTurn {
     let end = (): void => {};
     const given = new Promise<void>((resolve) => (end = resolve));
-    const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => {});
+    const sinceMs = now();
+    this.#waiting++;
+    const begun = Promise.all(names.flatMap((name) => this.#last.get(name) ?? [])).then(() => void this.#waiting--);
+    const throwIfShed = (timeoutMs: number): void => {
+      const nowMs = now();
+      if (this.#watch.sheds(nowMs, nowMs - sinceMs, timeoutMs)) throw new OverloadedError(SHED, RETRY_AFTER_MS);
+    };
     const ended = begun.then(async () => {
       const cancelLapse = systemClock.after(TURN_MS, end);
       await given;
@@ -57,6 +93,6 @@ export class KeyTurns {
     });
     for (const name of names) this.#last.set(name, ended);
     for (const name of written) this.#lastWrite.set(name, ended);
-    return { begun, end };
+    return { begun, throwIfShed, end };
   }
 }

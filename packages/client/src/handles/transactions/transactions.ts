@@ -4,6 +4,7 @@
  */
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
 import { msOf } from "../../base/durations.js";
+import { isTemporary } from "../../base/retryable.js";
 import { now } from "../../base/waits/time.js";
 import { contentionPauseMs } from "./contention.js";
 import type { Declaration } from "../../transports/declaration.js";
@@ -66,6 +67,10 @@ export class Transactions {
           ordered,
           declarations,
         );
+    const waitFor = async ({ begun, throwIfShed }: KeyTurn): Promise<void> => {
+      await deadline.within("turn", begun);
+      throwIfShed(msOf(timeout) ?? this.requestTimeoutMs);
+    };
     // Queues the commit behind this client's other transactions on the same keys, because overlapping commits would
     // keep the members busy with waits and aborts. Returns false if one of those may write a key that this run of the
     // transaction's function has read, so that the function should run again instead. A transaction is queued only
@@ -80,9 +85,11 @@ export class Transactions {
       // then write other keys than this time, so all of them are named.
       turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
       if (wouldLose) return false;
-      if (isTaken) await deadline.within("turn", turn.begun);
+      if (isTaken) await waitFor(turn);
       return true;
     };
+    let isServed = true;
+    this.#turns.arrived();
     try {
       for (; ; losses++) {
         const runBegunMs = now();
@@ -108,11 +115,12 @@ export class Transactions {
         // clients, so back off. No backoff is needed with a `reservation`, because the member that grants it queues the
         // competing clients.
         const nowMs = now();
-        if (losses === 0) await deadline.within("turn", turn.begun);
+        if (losses === 0) await waitFor(turn);
         else if (reservation === undefined)
           await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
       }
     } catch (error) {
+      isServed = !isTemporary(error);
       if (!(error instanceof TimeoutError) || now() < deadline.endMs - 1) throw error;
       if (losses === 0 && error.waitedFor !== "turn") throw error;
       const message =
@@ -120,6 +128,7 @@ export class Transactions {
         "other transactions or writes on its keys";
       throw new TimeoutError(message, timeoutMs, { effect: error.effect });
     } finally {
+      if (isServed) this.#turns.served();
       turn?.end();
     }
   }
