@@ -97,7 +97,8 @@ def create_app(
 
         return (await carts.update(user, added)).value
 
-    # The page chooses the order's ID, so that a second click finds the order of the first.
+    # The page chooses the order's ID: one more than the highest in the `ordered` of the cart that it shows. So a second
+    # click, or another device that shows the same cart, finds the order of the first.
     @app.put("/users/{user}/orders/{order_id}")
     async def checkout(user: str, order_id: str) -> Order:
         own = orders.collection(user)
