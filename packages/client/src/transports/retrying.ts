@@ -7,7 +7,7 @@
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../connection/client-session.js";
-import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../base/errors.js";
+import { failureReasonOf, KvorumError, OverloadedError, TimeoutError, type Wait } from "../base/errors.js";
 import type { Key } from "../base/key.js";
 import { isPassing, isTemporary } from "../base/retryable.js";
 import type {
@@ -64,6 +64,7 @@ type Attempt<T, O> = (options: O) => Promise<T>;
 interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
+  readonly begunMs: number;
   readonly endMs: number;
   /**
    * Whether the timeout is the default, and was not set by the program. An attempt may then exceed the timeout by the
@@ -202,7 +203,17 @@ export class RetryingTransport extends TransportAround {
     const window = options.isUrgent ? this.#urgentWindow : this.#window;
     const begunMs = now();
     const isDefault = givenMs === undefined || options.mayGrow === true;
-    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault, grownMs, window, bulk: options.bulk };
+    const call = {
+      wait,
+      timeoutMs,
+      begunMs,
+      endMs: begunMs + timeoutMs,
+      isDefault,
+      grownMs,
+      window,
+      bulk: options.bulk,
+    };
+    if (isNextStep !== true && options.bulk?.hasBegun !== true) window.newestCallMs = begunMs;
     if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
     return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep, call).then(() => {
       call.endMs = Math.min(begunMs + queueMs, now() + timeoutMs);
@@ -244,6 +255,7 @@ export class RetryingTransport extends TransportAround {
       const leftMs = call.endMs - now() - pauseMs;
       if (error.code === "transaction-conflict") conflict = error;
       if (!isPassing(error)) throw said(error, mayHaveArrived, call);
+      if (failureReasonOf(error) === "flood") call.window.refusedInFlood(call.begunMs);
       // When the time is up, report a transaction conflict if any attempt had one. The last attempt has the least time,
       // so under contention it can time out at any step, and its error would wrongly suggest that the keys' owners are
       // unavailable.

@@ -173,3 +173,20 @@ test.each([500, 700, 900])("I2501: a burst is not shed if a second one follows a
   cluster.delayMs = 400;
   expect(await countWithin(Number.MAX_VALUE, workers)).toBe(workers.length);
 });
+
+test.each([
+  ["has made newer calls", 100, 0, true],
+  ["has made all its calls at once", 0, 0, false],
+  ["has a queue, in which it sees a flood by itself,", 100, 1, false],
+])("whether a client that %s takes the word of a node for a flood", async (_, newestCallMs, queued, isFlooded) => {
+  const window = new CallWindow(1);
+  const begunMs = now();
+  window.tryEnter();
+  const waiting = Array.from({ length: queued }, () => window.enter(60_000, ends));
+  await vi.advanceTimersByTimeAsync(300);
+  window.newestCallMs = begunMs + newestCallMs;
+  window.refusedInFlood(begunMs);
+  expect(window.isFlooded).toBe(isFlooded);
+  window.leave(begunMs);
+  await Promise.all(waiting);
+});

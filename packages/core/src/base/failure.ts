@@ -52,8 +52,9 @@ export type Effect = "none" | "unknown";
  * - `needs-versions`: the write has a condition that only a strongly consistent bucket can honour.
  * - `user-share`: the node is not overloaded, but the user whom the request's grant names has used up their per-user
  *   limit on this node. The client does not switch to another node.
+ * - `flood`: requests keep arriving faster than the node serves them, so a retry would take a fresh request's place.
  */
-export const failureReasons = ["other-call", "needs-versions", "user-share"] as const;
+export const failureReasons = ["other-call", "needs-versions", "user-share", "flood"] as const;
 export type FailureReason = (typeof failureReasons)[number];
 
 /** What is wrong with one part of a value. */

@@ -72,8 +72,8 @@ export class FloodLimit {
   }
 
   /**
-   * Call this when a request that was in flight since `sinceMs` has ended, and `running` others remain. `hasFailed` means
-   * for lack of time or room.
+   * Call this when a request that was in flight since `sinceMs` has ended, and `running` others remain. `hasFailed`
+   * means for lack of time or room.
    */
   ended(nowMs: number, sinceMs: number, running: number, hasFailed: boolean): void {
     if (hasFailed) this.#failed++;

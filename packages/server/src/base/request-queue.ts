@@ -54,6 +54,11 @@ export const WAITED_TOO_LONG = {
   retryAfterMs: 1_000,
 } as const satisfies Failure;
 
+/** {@link WAITED_TOO_LONG} for a client library. It says whether there is a flood, in which the library sheds too. */
+export function refusalForLibrary(): Failure {
+  return requestQueue.watch.isFlooded(performance.now()) ? { ...WAITED_TOO_LONG, reason: "flood" } : WAITED_TOO_LONG;
+}
+
 /**
  * Whether a request has waited so long that it is refused. One that has used up half of its timeout would probably time
  * out after its work was done. During a flood, when requests keep arriving faster than they are served, a much shorter

@@ -34,6 +34,8 @@ it.each([
   ["flood", 15],
   // All transactions meet at one key.
   ["flood", 50],
+  // None of three clients fills its window, so they learn of the flood from the nodes.
+  ["flood", 44],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],

@@ -34,6 +34,8 @@ const LATE_MAX_MS = 1_000;
  * otherwise fill it alone, and all other calls would be rejected until the bulk call ends.
  */
 const BULK_COUNTED_MAX = 8;
+/** Calls that a program makes within this time count as one burst. */
+const BURST_MS = 50;
 
 /**
  * One queued request. The queue is a linked list, because removing the first element of a long array or set takes time
@@ -96,6 +98,8 @@ class Queue {
 }
 
 export class CallWindow {
+  /** When the program has last made a call. */
+  newestCallMs = -Infinity;
   #running = 0;
   /**
    * How many running requests do not count toward the lowered limit that applies while calls arrive faster than the
@@ -185,9 +189,9 @@ export class CallWindow {
   }
 
   /**
-   * Frees the slot that a request has held since `sinceMs`, and lets queued requests start. `hasFailed` says that the request has
-   * ended with a temporary error, such as a timeout. Such a request does not count as served when the client judges
-   * whether the cluster keeps up.
+   * Frees the slot that a request has held since `sinceMs`, and lets queued requests start. `hasFailed` says that the
+   * request has ended with a temporary error, such as a timeout. Such a request does not count as served when the client
+   * judges whether the cluster keeps up.
    */
   leave(sinceMs: number, hasFailed = false, bulk?: Bulk): void {
     if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;
@@ -199,6 +203,18 @@ export class CallWindow {
     this.#admitNextSteps();
     this.#admitNewCalls(nowMs);
     this.#countHeldBack();
+  }
+
+  /**
+   * Call this when a flooded node has refused a call that began at `begunMs`. Each of many clients may send too few
+   * calls to fill its window, and so never sees its queue grow. It then takes the node's word for the flood, unless the
+   * program has made no call since: a burst ends by itself.
+   */
+  refusedInFlood(begunMs: number): void {
+    if (this.#newCalls.first !== undefined || this.newestCallMs <= begunMs + BURST_MS) return;
+    const nowMs = now();
+    this.#watch.confirm(nowMs);
+    this.#flood.ended(nowMs, begunMs, this.#running, true);
   }
 
   /** The calls that wait only because the limit was lowered are no growth, or a suspicion would confirm itself. */

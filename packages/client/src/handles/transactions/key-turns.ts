@@ -4,9 +4,9 @@
  * in which it is first in the queues of all its keys. No guarantee depends on this order, so a turn ends by itself
  * after `TURN_MS`, and a function that hangs delays the others only briefly.
  *
- * During a flood, a transaction that has waited for more than a moment is refused when its turn comes (decision 115). The
- * growth of all unfinished transactions shows a flood. That of the queues would not: a burst joins them only gradually,
- * as its first reads end.
+ * During a flood, a transaction that has waited for more than a moment is refused when its turn comes (decision 115).
+ * The growth of all unfinished transactions shows a flood. That of the queues would not: a burst joins them only
+ * gradually, as its first reads end.
  */
 import { FloodWatch } from "@kvorum/core/client";
 import { OverloadedError } from "../../base/errors.js";

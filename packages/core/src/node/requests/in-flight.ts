@@ -159,6 +159,14 @@ export class InFlight {
     return this.#lateAtMs > -Infinity && this.#busyChecks >= LATE_CHECKS;
   }
 
+  /**
+   * Whether the limit is that of a flood. Client libraries lower their own limits, and a second one as low would leave
+   * capacity unused. So while most requests come from those, the limit falls only as long as timers are late.
+   */
+  get #keepsFloodLimit(): boolean {
+    return this.#isBusy && this.#floor.isActive && this.#plainLead >= 0;
+  }
+
   #ended(sinceMs: number, outcome: Outcome<unknown>): void {
     const nowMs = this.clock.monotonicMs();
     const hasTimedOut = !outcome.ok && outcome.failure.code === "quorum-not-met";
@@ -169,8 +177,8 @@ export class InFlight {
     if ((isOverloaded && hasTimedOut) || (this.#isBusy && isDraining)) this.#watch.confirm(nowMs);
     this.#floor.ended(nowMs, sinceMs, this.#count, hasTimedOut);
     // The next periodic check may be seconds late, so a flood's limit applies at once.
-    const { limit, isActive } = this.#floor;
-    this.#limit = this.#isBusy && isActive ? limit : Math.max(this.#limit, limit);
+    const { limit } = this.#floor;
+    this.#limit = this.#keepsFloodLimit ? limit : Math.max(this.#limit, limit);
   }
 
   #begin<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
@@ -211,12 +219,13 @@ export class InFlight {
 
   #refuse<T>(reply: Reply<T>): void {
     const nowMs = this.clock.monotonicMs();
-    if (this.#watch.isFlooded(nowMs)) {
+    const isFlooded = this.#watch.isFlooded(nowMs);
+    if (isFlooded) {
       this.#watch.confirm(nowMs);
       this.portQueue?.shed();
     }
     const detail = `this node works on ${this.#count} requests already; try again shortly, or ask another node`;
-    reply(fail("overloaded", detail, "none", { retryAfterMs: RETRY_AFTER_MS }));
+    reply(fail("overloaded", detail, "none", { retryAfterMs: RETRY_AFTER_MS, ...(isFlooded && { reason: "flood" }) }));
   }
 
   #checkLater(): void {
@@ -235,7 +244,7 @@ export class InFlight {
   #check(isLate: boolean): void {
     this.#lateChecks = isLate ? this.#lateChecks + 1 : 0;
     this.#watchForFlood(isLate);
-    if (this.#isBusy && this.#floor.isActive) {
+    if (this.#keepsFloodLimit) {
       this.#limit = this.#floor.limit;
     } else if (this.#lateChecks >= LATE_CHECKS) {
       this.#limit = Math.max(this.#floor.limit, Math.floor(Math.min(this.#limit, this.#count) * FALL));

@@ -2,7 +2,7 @@
  * A queue for requests that collect a page of keys or values. Only a few run at once, because a page takes much more
  * memory and time than the message that asks for it. During a flood, the queue sheds its oldest requests (decision 115).
  */
-import { fail } from "../../base/failure.js";
+import { fail, type Outcome } from "../../base/failure.js";
 import { FloodWatch } from "../../base/flood-watch.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
@@ -18,6 +18,8 @@ interface Waiting {
   run(): void;
   refuse(): void;
 }
+
+const PAGE_SHED: Outcome<never> = { ok: false, failure: { ...PAGE_TOO_LATE.failure, reason: "flood" } };
 
 export class PageTurns {
   #running = 0;
@@ -66,7 +68,7 @@ export class PageTurns {
     const refuse = (): void => {
       cancel?.();
       this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
-      answer(PAGE_TOO_LATE);
+      answer(this.#watch.isFlooded(clock.monotonicMs()) ? PAGE_SHED : PAGE_TOO_LATE);
     };
     const waiting = { sinceMs, timeoutMs: leftMs, run, refuse };
     this.#watch.arrived(sinceMs, this.#waiting.length === 0);

@@ -89,6 +89,17 @@ it.each(Object.entries(queues))("the queue %s serves fresh requests during a flo
   expect(fresh).toBeGreaterThan((0.9 * 4_000) / WORK_MS);
 });
 
+it.each(["of admission", "of pages"])("the queue %s tells its callers of a flood", (name) => {
+  const { timeline, clock, work } = busyProcess();
+  const enter = queues[name]!(clock, timeline);
+  const reasons = new Set<unknown>();
+  while (timeline.nowMs < 12_000) {
+    enter(work, (outcome) => void (!outcome.ok && timeline.nowMs > 8_000 && reasons.add(outcome.failure.reason)));
+    timeline.run(WORK_MS / 2);
+  }
+  expect([...reasons]).toEqual(["flood"]);
+});
+
 it("I2501: a busy node begins one client's burst at once, however costly it is", () => {
   const { timeline, clock, work } = busyProcess();
   const gate = new InFlight(limits.requestsInFlightMax, clock);

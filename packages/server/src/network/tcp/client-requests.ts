@@ -4,7 +4,7 @@
  * The requests keep their order, and share one place in that queue.
  */
 import type { Clock, Envelope, NetworkHandler } from "@kvorum/core";
-import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../../base/request-queue.js";
+import { isTooLate, refusalForLibrary, requestQueue, type Waiter } from "../../base/request-queue.js";
 import type { TcpSession } from "./tcp-peer.js";
 
 /**
@@ -62,7 +62,8 @@ export class ClientRequests implements Waiter {
         const { requestId, deadlineMs, message } = next.envelope;
         const waitedMs = Math.floor(nowMs - next.sinceMs);
         const leftMs = deadlineMs === 0 ? 0 : Math.max(1, deadlineMs - waitedMs);
-        if (isOverdue(next.envelope, waitedMs)) session.reply(requestId, { kind: "failed", failure: WAITED_TOO_LONG });
+        if (isOverdue(next.envelope, waitedMs))
+          session.reply(requestId, { kind: "failed", failure: refusalForLibrary() });
         else this.handler.receive({ requestId, deadlineMs: leftMs, message }, session);
       }
     } catch (error) {
