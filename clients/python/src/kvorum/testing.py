@@ -4,14 +4,14 @@ The node is the command `kvorum` from the npm package of that name. `KVORUM_COMM
 """
 
 import os
+import re
 import shlex
 import shutil
-import socket
 import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -20,6 +20,7 @@ import pytest
 from ._blocking import Client, connect
 
 _START_SECONDS = 60
+_READY = re.compile(r"^ready \S+ (?P<url>\S+) peer \S+:(?P<port>\d+)\s", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -33,10 +34,9 @@ class Node:
 @contextmanager
 def started_node(*flags: str) -> Iterator[Node]:
     """Runs an empty cluster of one node, with further `flags` of `kvorum start`, and deletes its data afterwards."""
-    with ExitStack() as sockets:
-        http, tcp = (sockets.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(2))
     command = [*_program(), "start", "--name", "n1", "--data", "data", "--partitions", "64", *flags]
-    command += ["--http", f"127.0.0.1:{http}", "--listen", f"127.0.0.1:{tcp}"]
+    # The node chooses its ports itself. One that was found free here could be taken before the node binds it.
+    command += ["--http", "127.0.0.1:0", "--listen", "127.0.0.1:0"]
     # The settings of another cluster, such as its seeds, must not reach this node.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KVORUM_")}
     with tempfile.TemporaryDirectory(prefix="kvorum-") as folder:
@@ -47,11 +47,11 @@ def started_node(*flags: str) -> Iterator[Node]:
         ):
             try:
                 deadline = time.monotonic() + _START_SECONDS
-                while not any(line.startswith("ready") for line in log.read_text().splitlines()):
+                while not (ready := _READY.search(log.read_text())):
                     if process.poll() is not None or time.monotonic() > deadline:
                         raise RuntimeError(f"the node for the tests did not start:\n{log.read_text()}")
                     time.sleep(0.02)
-                yield Node(f"{'https' if '--tls' in flags else 'http'}://127.0.0.1:{http}", tcp, Path(folder))
+                yield Node(ready["url"], int(ready["port"]), Path(folder))
             finally:
                 process.kill()
 

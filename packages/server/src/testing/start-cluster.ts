@@ -6,13 +6,13 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ConnectOptions, Kvorum } from "@kvorum/client";
 import { TOKEN_BYTES, tokenText } from "@kvorum/core/client";
 import { ADMIN_TOKEN_FILE } from "../storage/data-folder/member-key.js";
 import { ClusterNode } from "./cluster-node.js";
+import { reservePorts, type ReservedPorts } from "./reserved-ports.js";
 
 export interface StartClusterOptions {
   /**
@@ -33,6 +33,7 @@ const TIMEOUT_MS = 60_000;
 
 export class LocalCluster implements AsyncDisposable {
   readonly #nodes: ClusterNode[] = [];
+  readonly #ports: ReservedPorts[] = [];
   readonly #folder: string;
   readonly #flags: readonly string[];
   readonly #timeoutMs: number;
@@ -89,12 +90,12 @@ export class LocalCluster implements AsyncDisposable {
    * gets the earlier nodes as its seeds.
    */
   async plan(count: number): Promise<ClusterNode[]> {
-    const ports = await freePorts(3 * count);
-    return Array.from({ length: count }, (_, place) => {
-      const on = (offset: number): string => `127.0.0.1:${ports[3 * place + offset]}`;
-      const http = on(0);
-      const address = on(1);
-      const dynamodb = on(2);
+    const reserved = await Promise.all(Array.from({ length: count }, () => reservePorts()));
+    this.#ports.push(...reserved);
+    return reserved.map((ports) => {
+      const http = `127.0.0.1:${ports.http}`;
+      const address = `127.0.0.1:${ports.peer}`;
+      const dynamodb = `127.0.0.1:${ports.dynamodb}`;
       const name = `n${this.#nodes.length + 1}`;
       const seeds = this.#nodes.length === 0 ? [] : ["--seeds", this.seeds.join(",")];
       const own = ["--name", name, "--data", join(this.#folder, name), "--http", http, "--listen", address];
@@ -124,6 +125,7 @@ export class LocalCluster implements AsyncDisposable {
   /** Kills all nodes and deletes their data. */
   async close(): Promise<void> {
     await Promise.all(this.#nodes.map((node) => node.kill()));
+    for (const ports of this.#ports.splice(0)) ports.release();
     await rm(this.#folder, { recursive: true, force: true });
   }
 
@@ -147,20 +149,4 @@ export async function startCluster(count = 3, options: StartClusterOptions = {})
     await cluster.close();
     throw error;
   }
-}
-
-/** Finds `count` free ports. It binds them all before it closes any, so that the system does not hand out one twice. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(Array.from({ length: count }, listening));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
-
-function listening(): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once("error", reject);
-    server.listen(0, "127.0.0.1", () => resolve(server));
-  });
 }
