@@ -60,7 +60,7 @@ export function deleteKey(
   const deadline = new Deadline(timeoutMs, { signal, closed: transport.closed });
   const saves: StoredSave[] = [];
   let isGone = false;
-  // Deletes the version that a background save of this client has created while the caller's delete was under way. It
+  // Deletes the version that a background save of this client has created during the caller's delete. It
   // does so only if that delete covers the versions that the save was based on (`from`). Otherwise the save could
   // contain changes of other writers that the caller has not seen.
   const deleteSave = async ({ from, context }: StoredSave): Promise<void> => {

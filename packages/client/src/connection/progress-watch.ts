@@ -40,7 +40,7 @@ export class ProgressWatch {
   }
 
   /**
-   * Returns the reason to close the connection, as a text for people, or undefined if there is none. `dialling` means
+   * Returns the reason to close the connection, as an error message, or undefined if there is none. `dialling` means
    * that the socket is still connecting, and `waiting` that bytes are queued to be sent. `sentBytes` is the total that
    * the socket has sent so far. `awaitedMs` is how long a response may take, or 0 if none is expected.
    */

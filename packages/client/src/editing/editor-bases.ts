@@ -112,7 +112,7 @@ export interface Save {
   readonly side: Side | undefined;
   /**
    * The document as the user saw it before their unsaved changes, plus those of the changes that this write saves. Once
-   * the write is stored, whatever differs from this in the editor's value is still unsaved.
+   * the write is stored, each difference between this and the editor's value is an unsaved change.
    */
   readonly shown: Uint8Array;
 }

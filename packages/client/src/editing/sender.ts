@@ -172,7 +172,7 @@ export class Sender<T> {
       await this.#send(pending, isRecent);
     } catch (error) {
       // If the request has certainly had no effect, the pending save is dropped. The next attempt builds a new one from
-      // the state at that time. A `protocol` error never counts as certain, whatever its `effect` says.
+      // the state at that time. A `protocol` error never counts as certain, even if its `effect` is `none`.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
       if (isUnsent && !this.draft.hasEnded) {
         this.draft.apply({ kind: "save-dropped" });

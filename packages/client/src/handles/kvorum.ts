@@ -67,7 +67,7 @@ import { keptAlive } from "../base/waits/keep-alive.js";
 export interface ConnectOptions extends ClientDefaults {
   /**
    * A name for this program, of 1-64 characters. It is stored with each version that the client writes
-   * (`origin.writer`), so that whoever resolves a conflict can see who wrote each value. If `token` is a grant, which
+   * (`origin.writer`), so that a conflict shows which program wrote each value. If `token` is a grant, which
    * an application signs for one of its users, that user's ID is stored instead, shortened to 64 characters.
    */
   readonly name?: string | undefined;

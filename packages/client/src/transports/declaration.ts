@@ -160,7 +160,7 @@ export class Declaration extends BucketKinds {
     const { model, transport } = this;
     const life = this.deletions();
     const isFirst = life !== this.#life;
-    // Choose how the members treat the declared rules and indexes. The mode `add` adds whatever is missing. It applies
+    // Choose how the members treat the declared rules and indexes. The mode `add` adds the missing ones. It applies
     // on first use, after this client has deleted the bucket, and after an `add` was refused. Otherwise the mode is
     // `restore`, which adds a missing rule or index if the whole bucket was deleted, but not if an operator has removed
     // it. Only the members can tell those two causes apart.

@@ -1,7 +1,7 @@
 /**
  * A lossy set of the keys that a program has recently read, by which the client warns of a put that follows a read
  * without passing its context. Every `get` of a `kv.bucket` adds to it, so it must be very cheap: each key is hashed to
- * one of a fixed number of slots, and overwrites whatever key was there. A key that is lost in this way costs only a
+ * one of a fixed number of slots, and replaces the key in that slot. A key that is lost in this way costs only a
  * missed warning.
  */
 import { nameOf, type Key } from "../base/key.js";

@@ -184,7 +184,7 @@ export class Saver {
   }
 
   /**
-   * Reads the stored updates, and compares them with the Y.Doc. The first read queues for saving whatever the cluster
+   * Reads the stored updates, and compares them with the Y.Doc. The first read queues the changes that the cluster
    * lacks. A later read counts the writes that were acknowledged before it as stored, and detects content that a delete
    * or a restore has removed. `use` gets the updates and the users' cursors first, so that the provider can apply them
    * before a pending `flush` resolves or the event `saved` is emitted.

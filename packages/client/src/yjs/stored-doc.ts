@@ -38,7 +38,7 @@ export interface Writing {
 export class StoredDoc {
   /**
    * The values that are stored under the document's key, each with its own sort key (a collection). Each value is read
-   * as the list of its siblings' bytes, whatever the client's default resolver is, because every sibling that is a
+   * as the list of its siblings' bytes, even if the client has a default resolver, because every sibling that is a
    * valid update is part of the document.
    */
   readonly items: Collection<readonly Uint8Array[]>;

@@ -123,7 +123,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const { how, by, batch, saver } = decision;
   const table = keys.tableOf(name.bucket);
   // An empty context means that the client's read found no key. But a document's write without a context overwrites
-  // whatever another client has created since. So, except in a DynamoDB table, the write gets a special context that
+  // any value that another client has put since. So, except in a DynamoDB table, the write gets a special context that
   // covers no version, and thus replaces none (I1130).
   const isNew = decision.context.length === 0 && table === undefined;
   const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;

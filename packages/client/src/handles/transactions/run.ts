@@ -266,8 +266,8 @@ export class Run implements Transaction {
   /**
    * Called when the transaction's function has returned. It waits for the reads that the function has not awaited, and
    * then ends this run. Code that is chained to such a read may still call `tx.put` or another method meanwhile. That
-   * is a mistake of the program, for which this method throws. The late call does not throw itself, because nobody
-   * awaits that code, and an unhandled rejection would end the process.
+   * is a mistake of the program, for which this method throws. The late call does not throw itself, because the
+   * program does not await that code, and an unhandled rejection would end the process.
    */
   async finish(): Promise<void> {
     this.#hasReturned = true;

@@ -231,7 +231,7 @@ export function heldIn({ siblings: [only], version = "" }: ReadResult): Held | u
 
 /**
  * Returns the encoded value, with its content type, version and expiry, that a transaction's read has found or its put
- * will write. Returns undefined if there is none, as for a missing key or a delete.
+ * will write. Returns undefined if there is no value, such as when the key is missing or the operation is a delete.
  */
 export function heldFrom({ value, contentType = "", version = "", expiresAtMs }: OperationResult = {}):
   | Held

@@ -30,8 +30,8 @@ const mark = drawnOnce();
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
   // With the option `bigint`, every integer beyond the safe range is read as a bigint. Without it, such an integer
-  // stays a number if that number prints with the same digits. So by default, whatever JavaScript has written as a
-  // number is read as a number.
+  // stays a number if that number prints with the same digits. So by default, every number that JavaScript has
+  // written is read as a number.
   const isBig = (token: string): boolean =>
     isInteger(token) && !Number.isSafeInteger(Number(token)) && (bigint || !isExact(token));
   const parse = (text: string, context?: string): unknown => {

@@ -21,8 +21,8 @@ export interface ExactFormat {
 
 interface SchemaAids {
   /**
-   * Encodes `value` as an edit of the stored value in `source`, so that whatever the program has left unchanged stays
-   * as it is stored. There are two exceptions. A conversion by the option `migrate` is stored. So are the schema's
+   * Encodes `value` as an edit of the stored value in `source`, so that the parts which the program has not changed
+   * stay as stored. There are two exceptions. A conversion by the option `migrate` is stored. So are the schema's
    * defaults that differ on each read, such as random IDs, and those at the paths that a merge rule or an index names.
    */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;

@@ -60,7 +60,7 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     async put(name, holder, { ifVersion, ttl, timeout }) {
       // Before a write that creates the lock's key, make sure again that the bucket is strongly consistent. It may have
       // been deleted while we waited for the lock, and this write would then recreate it as eventually consistent. Only
-      // an empty bucket can be converted, so nobody could take a lock in it until the written key has expired.
+      // an empty bucket can be converted, so no client could take a lock in it until the written key expires.
       if (ifVersion === undefined) await makeConsistent(api, bucket);
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
@@ -96,7 +96,7 @@ function statusOf(error: unknown): number {
 
 /**
  * Resolves like `work`, but rejects as soon as `signal` aborts. `work` is not cancelled then. So do not use this for a
- * request that may acquire a lock: it could still succeed, and nobody would release that lock.
+ * request that may acquire a lock: it could still succeed, and this process would never release that lock.
  */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;

@@ -49,8 +49,8 @@ function indexOf(table: Table, { index: name }: Select): Index | undefined {
 
 /**
  * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. Except in
- * an INSERT, the WHERE must give the item's whole key. A DELETE of a missing item succeeds, whatever other conditions
- * its WHERE has. An eventually consistent table allows no conditions, so there this throws for all but a DELETE by key
+ * an INSERT, the WHERE must give the item's whole key. A DELETE of a missing item succeeds, even with other conditions
+ * in its WHERE. An eventually consistent table allows no conditions, so there this throws for all but a DELETE by key
  * alone.
  */
 export function planStatement(
