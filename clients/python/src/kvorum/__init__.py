@@ -13,7 +13,7 @@ from ._errors import (
 )
 from ._results import Candidate, Conflict, Document, Event, Resolved, Snapshot, Versioned
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Bucket",

@@ -2,7 +2,7 @@
 import { BASE_PROTOCOL } from "./release-0.6/codecs.js";
 
 /** The version of the packages. `npm run release` sets it. */
-export const RELEASE = "0.7.0";
+export const RELEASE = "0.8.0";
 /** The newest protocol version. It is incremented when a message changes for the first time after a release. */
 export const PROTOCOL_VERSION = 7;
 
