@@ -1,5 +1,5 @@
 // tier: more
-/** The Python client passes its own tests, its linter and its type checker. */
+/** The Python client passes its own tests, its linters and its type checker. */
 import { join } from "node:path";
 import { it } from "vitest";
 import { clientFolder, run, tool } from "./tools.js";
@@ -7,6 +7,10 @@ import { clientFolder, run, tool } from "./tools.js";
 it("ruff accepts the source and the tests", async () => {
   await run(await tool("ruff"), ["check", "--no-cache", "."]);
   await run(await tool("ruff"), ["format", "--no-cache", "--diff", "."]);
+});
+
+it("I2800: the modules import each other in the order of pyproject.toml, and so in no circle", async () => {
+  await run(await tool("lint-imports"), ["--no-cache"], clientFolder, { PYTHONPATH: join(clientFolder, "src") });
 });
 
 it("I1617: mypy --strict accepts the source, and finds the mistakes in tests/typed.py", async () => {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the folder with python, pip, pytest, ruff and mypy for the Python client's tests. Where they are missing, they are installed
+# Prints the folder with python, pip, pytest, ruff, mypy and lint-imports for the Python client's tests. Where they are missing, they are installed
 # from PyPI into a virtual environment in node_modules. KVORUM_TEST_PYTHON names the interpreter to use instead of python3.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

@@ -18,7 +18,7 @@ export function run(program: string, args: readonly string[], cwd = clientFolder
 let folder: Promise<string> | undefined;
 
 /** The path of the tool, which the first call installs. */
-export async function tool(name: "python" | "ruff" | "mypy"): Promise<string> {
+export async function tool(name: "python" | "ruff" | "mypy" | "lint-imports"): Promise<string> {
   folder ??= run("bash", [fileURLToPath(new URL("tools.sh", import.meta.url))]);
   return join((await folder).trim(), name);
 }

@@ -2,6 +2,7 @@
 
 from . import aio
 from ._blocking import Bucket, Client, ConsistentBucket, Documents, Lock, Transaction, connect
+from ._conflicts import Candidate, Conflict
 from ._errors import (
     ConditionFailedError,
     ConflictError,
@@ -11,7 +12,7 @@ from ._errors import (
     TimeoutError,
     ValidationError,
 )
-from ._results import Candidate, Conflict, Document, Event, Resolved, Snapshot, Versioned
+from ._results import Document, Event, Resolved, Snapshot, Versioned
 
 __version__ = "0.8.0"
 

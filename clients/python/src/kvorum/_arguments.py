@@ -1,13 +1,11 @@
 """Checks the arguments that a node cannot check, and encodes them for a request."""
 
-import enum
 import math
 import os
 import re
 import ssl
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import Final
 from urllib.parse import quote, urlsplit
 
 from ._errors import bad_parameter
@@ -25,14 +23,8 @@ _TIMEOUT_MAX = 300
 _EXPIRES_MIN = 315_532_800_000
 _EXAMPLE = '"http://127.0.0.1:7400"'
 
-
-class Omitted(enum.Enum):
-    """The default of an argument for which None has a meaning of its own."""
-
-    OMITTED = enum.auto()
-
-
-OMITTED: Final = Omitted.OMITTED
+OMITTED = sentinel("OMITTED")
+"""The default of an argument for which None has a meaning of its own."""
 
 
 def urls_of(urls: Sequence[str]) -> list[str]:

@@ -12,7 +12,7 @@ from typing import Any
 import httpx
 
 from . import _io
-from ._flood import Queue
+from ._flood import Queue, Semaphore
 
 
 @dataclass
@@ -67,7 +67,7 @@ class AsyncIO:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    def semaphore(self, count: int) -> _io.Semaphore:
+    def semaphore(self, count: int) -> Semaphore:
         return _TaskSemaphore(count)
 
     async def within[T](

@@ -2,14 +2,11 @@
 
 import uuid
 from collections.abc import AsyncGenerator, Iterable, Iterator
-from typing import Any
 
 from ._arguments import Duration
 from ._cluster import Call, Cluster, Request
 from ._errors import KvorumError, error_in
-from ._json import dumps
-
-Json = dict[str, Any]
+from ._json import Json, dumps
 
 # Small enough that a node responds well within one attempt's time.
 _OPERATIONS_MAX = 200

@@ -3,13 +3,15 @@
 from collections.abc import Callable
 from typing import Any, Literal
 
-from ._arguments import OMITTED, Duration, Moment, Omitted, context_header, expiry_header
+from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header
 from ._cluster import Cluster
-from ._codecs import Codec, kept_expiry
+from ._codecs import Codec
+from ._conflicts import conflicts_in
 from ._declaration import Declaration
 from ._errors import ConflictError, ValidationError, bad_parameter
-from ._keyspace import Change, Json, Keyspace, Quorum
-from ._results import Resolved, conflicts_in, extras_in
+from ._json import Json
+from ._keyspace import Change, Keyspace, Quorum
+from ._results import Resolved, extras_in, kept_expiry
 
 Resolve = Callable[[list[Any]], Any] | Literal["merge", "newest"]
 
@@ -41,7 +43,7 @@ class Bucket(Keyspace[Resolved]):
         key: str,
         value: Any,
         *,
-        context: str | Omitted | None = OMITTED,
+        context: str | OMITTED | None = OMITTED,
         ttl: Duration | None = None,
         expires: Moment | None = None,
         idempotency_key: str | None = None,

@@ -6,7 +6,7 @@ from typing import Any
 from ._errors import bad_parameter
 from ._json import dumps, loads
 
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 def patch_of(fields: object, initial: str | None, **given: object) -> tuple[dict[str, str], bytes]:

@@ -1,13 +1,13 @@
 """Sends a request to the cluster: one deadline, retries of the identical request, and failover between nodes."""
 
 import math
+import os
 import random
 import re
 import ssl
-import sys
 import time
 import warnings
-from collections.abc import AsyncGenerator, AsyncIterator, Collection, Mapping
+from collections.abc import AsyncGenerator, Collection, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any
@@ -294,7 +294,7 @@ class Cluster:
         await self.io.discard(reply.response)
 
     @asynccontextmanager
-    async def turn(self, call: Call, name: object) -> AsyncIterator[None]:
+    async def turn(self, call: Call, name: object) -> AsyncGenerator[None]:
         """Lets this client's calls with the same `name` run one at a time, so that they do not compete at the nodes."""
         turn = (await self.io.local()).turns.setdefault(name, Queue(self.io.semaphore(1)))
         if not await call.enter(turn):
@@ -309,10 +309,7 @@ class Cluster:
         if text in self._warned:
             return
         self._warned.add(text)
-        frame, level = sys._getframe(), 1
-        while frame.f_back and frame.f_globals.get("__package__") == __package__:
-            frame, level = frame.f_back, level + 1
-        warnings.warn(text, KvorumWarning, stacklevel=level)
+        warnings.warn(text, KvorumWarning, skip_file_prefixes=(os.path.dirname(__file__) + os.sep,))
 
     async def close(self) -> None:
         self._is_closed = True

@@ -4,11 +4,10 @@ import base64
 from typing import Any, Literal, get_args
 
 from ._errors import ValidationError, bad_parameter
-from ._json import has_surrogate
+from ._json import Json, has_surrogate
 from ._models import Model, Plain
 
 CodecName = Literal["json", "text", "bytes"]
-Json = dict[str, Any]
 
 
 class Codec:
@@ -67,17 +66,3 @@ def operation_value(headers: dict[str, str], body: bytes) -> Json:
     if kind == "application/octet-stream":
         return {"value": base64.b64encode(body).decode(), "encoding": "base64", "contentType": kind}
     return {"value": body.decode(), "encoding": "utf8", "contentType": kind}
-
-
-def expiry_of(siblings: list[Json]) -> int | None:
-    """A key has a value until its last sibling expires."""
-    if siblings and all("expires" in sibling for sibling in siblings):
-        return int(max(sibling["expires"] for sibling in siblings))
-    return None
-
-
-def kept_expiry(siblings: list[Json]) -> dict[str, str]:
-    """The header with which an update expires when the value that it has read would have expired."""
-    if (expires := expiry_of(siblings)) is not None:
-        return {"Kvorum-Expires": str(expires)}
-    return {"Kvorum-TTL": "0"} if siblings else {}

@@ -4,15 +4,16 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ._arguments import OMITTED, Duration, Moment, Omitted, expiry_header, header_of
+from ._arguments import OMITTED, Duration, Moment, expiry_header, header_of
 from ._changes import patch_of
 from ._cluster import Call, Cluster, Reply
-from ._codecs import Codec, kept_expiry, operation_value, text_in
+from ._codecs import Codec, operation_value, text_in
 from ._declaration import Declaration
 from ._errors import ConditionFailedError, ValidationError, bad_parameter
-from ._keyspace import Change, Json, Keyspace, not_found, suppress_missing
+from ._json import Json
+from ._keyspace import Change, Keyspace, not_found, suppress_missing
 from ._models import Model
-from ._results import Versioned, extras_in
+from ._results import Versioned, extras_in, kept_expiry
 
 _Edit = Callable[[Json | None], Awaitable[tuple[dict[str, str], bytes]]]
 
@@ -30,7 +31,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         value: Any,
         *,
         if_absent: bool = False,
-        if_version: str | Omitted | None = OMITTED,
+        if_version: str | OMITTED | None = OMITTED,
         ttl: Duration | None = None,
         expires: Moment | None = None,
         idempotency_key: str | None = None,
@@ -90,7 +91,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         add: Mapping[str, list[Any]] | None = None,
         remove: Mapping[str, list[Any]] | None = None,
         if_exists: bool = False,
-        if_version: str | Omitted | None = OMITTED,
+        if_version: str | OMITTED | None = OMITTED,
         ttl: Duration | None = None,
         expires: Moment | None = None,
         idempotency_key: str | None = None,
@@ -122,7 +123,7 @@ class ConsistentBucket(Keyspace[Versioned]):
             )
 
     async def _store_defaults(
-        self, call: Call, key: str, model: Model, version: str | Omitted | None, check: Callable[[str | None], None]
+        self, call: Call, key: str, model: Model, version: str | OMITTED | None, check: Callable[[str | None], None]
     ) -> dict[str, str]:
         """A node patches what is stored, so an increment of a field with a default would start from 0.
 
@@ -157,7 +158,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         self,
         key: str,
         *,
-        if_version: str | Omitted | None = OMITTED,
+        if_version: str | OMITTED | None = OMITTED,
         purge: bool = False,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
@@ -200,7 +201,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         return etag.removeprefix("W/").strip('"')
 
 
-def _condition(if_absent: bool, if_version: str | Omitted | None) -> dict[str, str]:
+def _condition(if_absent: bool, if_version: str | OMITTED | None) -> dict[str, str]:
     """The version None says that the read found nothing, so the key must still have no value."""
     if if_version is OMITTED or if_version is None:
         return {"If-None-Match": "*"} if if_absent or if_version is None else {}

@@ -4,13 +4,13 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ._arguments import OMITTED, Duration, Moment, Omitted, context_header, expiry_header
+from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header
 from ._changes import patch_of, patched
 from ._cluster import Call, Cluster, Request
 from ._declaration import Declaration
 from ._errors import KvorumError, bad_parameter
-from ._json import dumps, loads
-from ._keyspace import ENVELOPE, Change, Json, Keyspace, Quorum, not_found, suppress_missing
+from ._json import Json, dumps, loads
+from ._keyspace import ENVELOPE, Change, Keyspace, Quorum, not_found, suppress_missing
 from ._models import Model, Plain, has_unknown_fields
 from ._results import Document, Snapshot, extras_in
 from ._views import View, context_with, deletes_in, split_context, versions_in, view_of
@@ -74,8 +74,8 @@ class Documents(Keyspace[Document]):
         key: str,
         value: Any,
         *,
-        base: Snapshot | Omitted | None = OMITTED,
-        context: str | Omitted | None = OMITTED,
+        base: Snapshot | OMITTED | None = OMITTED,
+        context: str | OMITTED | None = OMITTED,
         ttl: Duration | None = None,
         expires: Moment | None = None,
         idempotency_key: str | None = None,
@@ -260,7 +260,7 @@ class Documents(Keyspace[Document]):
         values: Mapping[str, Any] | None = None,
         *,
         remove: Iterable[str] = (),
-        context: str | Omitted | None = OMITTED,
+        context: str | OMITTED | None = OMITTED,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Document | None:

@@ -1,12 +1,9 @@
 """The exceptions and the warning of the client."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
-if TYPE_CHECKING:
-    from ._results import Conflict
+from ._conflicts import Conflict
 
 Effect = Literal["none", "unknown"]
 

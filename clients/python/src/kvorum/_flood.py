@@ -9,10 +9,7 @@ The rule and its numbers are those of `packages/core/src/base/flood-watch.ts`, w
 
 import math
 import time
-from typing import TYPE_CHECKING, Literal
-
-if TYPE_CHECKING:
-    from ._io import Semaphore
+from typing import Literal, Protocol
 
 _SAMPLE = 0.5
 _RISE_SHARE = 1 / 4
@@ -22,6 +19,11 @@ _ONSET_SHARE = 1 / 4
 _WAIT_SHARE = 1 / 50
 _WAIT_MIN = 0.1
 _CALM = 1.0
+
+
+class Semaphore(Protocol):
+    async def acquire(self, seconds: float) -> bool: ...
+    def release(self) -> None: ...
 
 
 class Queue:

@@ -12,18 +12,13 @@ from weakref import WeakSet, WeakValueDictionary
 
 import httpx
 
-from ._flood import Queue
+from ._flood import Queue, Semaphore
 
 REQUESTS_MAX = 20
 # `Cluster` limits the requests, so the pool need not.
 POOLED = httpx.Limits(max_connections=None, max_keepalive_connections=REQUESTS_MAX, keepalive_expiry=30)
 # The collector may close a watch in the middle of any other call, so a watch must share no pool, and no pool's lock.
 UNPOOLED = httpx.Limits(max_keepalive_connections=0)
-
-
-class Semaphore(Protocol):
-    async def acquire(self, seconds: float) -> bool: ...
-    def release(self) -> None: ...
 
 
 @dataclass

@@ -13,6 +13,8 @@ from typing import Any
 
 from ._errors import ValidationError
 
+Json = dict[str, Any]
+
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _EXPONENT_DIGITS_MAX = 4
 _ADVICE = {

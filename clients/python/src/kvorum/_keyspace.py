@@ -4,7 +4,7 @@ import copy
 import re
 import uuid
 from abc import ABC, abstractmethod
-from collections.abc import AsyncGenerator, Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import AsyncGenerator, Callable, Collection, Generator, Iterable, Mapping
 from contextlib import aclosing, contextmanager
 from typing import Any, Literal, Self
 
@@ -15,14 +15,13 @@ from ._cluster import Call, Cluster, Reply, Request
 from ._codecs import operation_value
 from ._declaration import Declaration
 from ._errors import KvorumError, ValidationError, bad_parameter, error_of
-from ._json import dumps, loads_response
+from ._json import Json, dumps, loads_response
 from ._results import Event
 from ._subscriptions import CHANGES_MAX, OnError, Stop, Subscription, Worker
 from ._watch import follow
 
 Quorum = int | Literal["one", "quorum", "all"]
 Change = Callable[[Any], Any]
-Json = dict[str, Any]
 
 ENVELOPE = {"Accept": "application/vnd.kvorum+json"}
 _READ_NAME = re.compile("[NEB][0-9a-f]{23}")
@@ -468,7 +467,7 @@ def not_found(key: str) -> KvorumError:
 
 
 @contextmanager
-def suppress_missing() -> Iterator[None]:
+def suppress_missing() -> Generator[None]:
     try:
         yield
     except KvorumError as error:

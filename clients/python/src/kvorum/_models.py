@@ -14,6 +14,8 @@ from collections import defaultdict, deque
 from collections.abc import Callable
 from typing import Any
 
+lazy import pydantic
+
 from ._changes import preview_of
 from ._errors import Issue, ValidationError, bad_parameter
 from ._json import dumps, loads, pointer_of
@@ -24,11 +26,9 @@ Migrate = Callable[[Any], Any]
 @functools.lru_cache(maxsize=256)
 def _adapter_of(model: Any) -> Any:
     try:
-        import pydantic
+        return pydantic.TypeAdapter(model)
     except ImportError:
         raise bad_parameter("a model needs Pydantic 2: pip install pydantic") from None
-    try:
-        return pydantic.TypeAdapter(model)
     except pydantic.PydanticUserError as error:
         raise bad_parameter(f"{model!r} is not a model that Pydantic can validate: {error.message}") from None
 

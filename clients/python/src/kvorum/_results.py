@@ -3,51 +3,27 @@
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from ._codecs import expiry_of
+from ._conflicts import Conflict
 from ._errors import KvorumError
+from ._json import Json
 
 
-@dataclass(frozen=True)
-class Candidate:
-    """One of the conflicting values at a path."""
-
-    value: Any
-    deleted: bool
-    """The writer has removed the field or the document. `value` is then None."""
-    timestamp: int
-    """When the value was set, in milliseconds since the Unix epoch."""
-    writer: str | None
-    """The `name` that its client gave to `connect`."""
+def expiry_of(siblings: list[Json]) -> int | None:
+    """A key has a value until its last sibling expires."""
+    if siblings and all("expires" in sibling for sibling in siblings):
+        return int(max(sibling["expires"] for sibling in siblings))
+    return None
 
 
-@dataclass(frozen=True)
-class Conflict:
-    """A path that concurrent writers have changed in different ways."""
-
-    path: str
-    """A JSON Pointer. The empty path is the whole document."""
-    candidates: list[Candidate]
-    """Oldest first, except that the one which the document shows comes last."""
-    ancestor: Any
-    """The value that the writers started from, or None if there was none or it is not known."""
+def kept_expiry(siblings: list[Json]) -> dict[str, str]:
+    """The header with which an update expires when the value that it has read would have expired."""
+    if (expires := expiry_of(siblings)) is not None:
+        return {"Kvorum-Expires": str(expires)}
+    return {"Kvorum-TTL": "0"} if siblings else {}
 
 
-def extras_in(item: dict[str, Any]) -> dict[str, Any]:
+def extras_in(item: Json) -> Json:
     return {"expires": expiry_of(item["siblings"]), "cursor": item.get("cursor")}
-
-
-def conflicts_in(item: dict[str, Any]) -> list[Conflict]:
-    return [
-        Conflict(
-            path=each["path"],
-            candidates=[
-                Candidate(one.get("value"), "value" not in one, one["timestamp"], one.get("writer"))
-                for one in each["candidates"]
-            ],
-            ancestor=each.get("ancestor", {}).get("value"),
-        )
-        for each in item.get("paths", [])
-    ]
 
 
 @dataclass(frozen=True)

@@ -8,10 +8,9 @@ from typing import Any, Protocol
 
 from ._cluster import Call, Cluster, Request
 from ._errors import KvorumError, ValidationError
-from ._json import dumps
+from ._json import Json, dumps
 from ._results import Event
 
-Json = dict[str, Any]
 OnError = Callable[[Exception, Event[Any] | None], Any]
 
 CHANGES_MAX = 256

@@ -13,7 +13,7 @@ import httpx
 
 from . import _io
 from ._errors import bad_parameter
-from ._flood import Queue
+from ._flood import Queue, Semaphore
 
 
 def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
@@ -58,7 +58,7 @@ class BlockingIO:
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251
 
-    def semaphore(self, count: int) -> _io.Semaphore:
+    def semaphore(self, count: int) -> Semaphore:
         return _ThreadSemaphore(count)
 
     async def within[T](

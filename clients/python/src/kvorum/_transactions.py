@@ -10,10 +10,9 @@ from ._cluster import Call, Cluster, Request
 from ._codecs import operation_value
 from ._consistent import ConsistentBucket
 from ._errors import KvorumError, bad_parameter
-from ._json import dumps
+from ._json import Json, dumps
 from ._results import Versioned
 
-Json = dict[str, Any]
 Name = tuple[str, str, str | None]
 """The bucket, the key and the sort key."""
 

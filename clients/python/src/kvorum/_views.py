@@ -6,14 +6,12 @@ from any process. A client that does not know this suffix is refused, instead of
 """
 
 from dataclasses import dataclass
-from typing import Any
 
+from ._conflicts import Candidate, Conflict, conflicts_in
 from ._errors import ValidationError
-from ._json import dumps, loads
+from ._json import Json, dumps, loads
 from ._models import Plain
-from ._results import Candidate, Conflict, conflicts_in
 
-Json = dict[str, Any]
 _BEFORE_DOT = "~"
 
 

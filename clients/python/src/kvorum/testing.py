@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,7 +32,7 @@ class Node:
 
 
 @contextmanager
-def started_node(*flags: str) -> Iterator[Node]:
+def started_node(*flags: str) -> Generator[Node]:
     """Runs an empty cluster of one node, with further `flags` of `kvorum start`, and deletes its data afterwards."""
     command = [*_program(), "start", "--name", "n1", "--data", "data", "--partitions", "64", *flags]
     # The node chooses its ports itself. One that was found free here could be taken before the node binds it.
