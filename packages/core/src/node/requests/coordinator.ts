@@ -20,7 +20,6 @@ import { unconfirmed } from "../plans/unconfirmed-refusals.js";
 import { DocumentTurns } from "../updates/document-turns.js";
 import { Forwarding } from "../quorums/forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
-import { ConditionalUpdates } from "../updates/functions/conditional-updates.js";
 import { startDocument } from "../updates/functions/documents.js";
 import { readKey, repairOwners, type ReadDone, type ReadOrder } from "../quorums/get-driver.js";
 import type { CausalContext } from "../../versions/context.js";
@@ -57,7 +56,6 @@ export class Coordinator {
   readonly permits: Permits;
   readonly #writes: Writes;
   readonly #rounds: Rounds;
-  readonly #conditional: ConditionalUpdates;
   readonly #fastReads: FastReads<ReadOrder>;
   readonly #forwarding: Forwarding;
   readonly #registers: RegisterRequests;
@@ -75,7 +73,6 @@ export class Coordinator {
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
     this.permits = new Permits(node.permitting);
     this.#rounds = new Rounds(node.running, this.#writes, this.permits);
-    this.#conditional = new ConditionalUpdates(this.#rounds, this.#showBody);
     this.functions = new AvailableFunctions(node.running, this.#rounds, this.#forwarding);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),
@@ -113,7 +110,7 @@ export class Coordinator {
         : this.#turns.read(
             request,
             lostForMs,
-            (reply) => this.#get(request, command, this.#conditional.noting(request.key, reply)),
+            (reply) => this.#get(request, command, this.#rounds.updateReads.noting(request.key, reply)),
             answer,
           );
     if (this.#forwarding.isHere(request, command)) return read(done);
@@ -259,9 +256,7 @@ export class Coordinator {
       }
       case "document": {
         const order = { request, plan, context, copies };
-        const write = (done: Reply<PutDone>): void => {
-          if (!this.#conditional.start(order, done)) startDocument(this.#rounds, order, this.#showBody, done);
-        };
+        const write = (done: Reply<PutDone>): void => startDocument(this.#rounds, order, this.#showBody, done);
         return this.#turns.write(request, plan, write, reply);
       }
       default:

@@ -36,7 +36,7 @@ export class Writes {
   /** Most puts have nothing to wait for: the fast path creates their version and dot at once, and they need no task. */
   start(order: WriteOrder, reply: Reply<PutDone>): void {
     const fast = mayNeedRead(order.plan) ? undefined : this.versions.createFast(order);
-    if (fast !== undefined) this.replicateFast(quorumOf(order), fast, reply);
+    if (fast !== undefined) this.#replicateFast(quorumOf(order), fast, reply);
     else run(this.#put(new Put(order)), reply);
   }
 
@@ -65,7 +65,8 @@ export class Writes {
     // The quorum read and the fetch above load this node's record into memory, so the fast path may be possible now.
     if ((mayNeedRead(put.plan) || isFetching) && !this.#attempts.hasFoundAny(put)) {
       const fast = this.versions.createFast(put);
-      if (fast !== undefined) return yield* waitFor(undefined, (done) => this.replicateFast(quorumOf(put), fast, done));
+      if (fast !== undefined)
+        return yield* waitFor(undefined, (done) => this.#replicateFast(quorumOf(put), fast, done));
     }
 
     // 4. Compute the change record, which merges need, if that is so much work that a worker must do it. Other change
@@ -86,7 +87,7 @@ export class Writes {
   }
 
   /** Replicates a state that the fast path has just computed, until W members have it on disk. */
-  replicateFast(order: PutOrder, write: FastWrite, reply: Reply<PutDone>): void {
+  #replicateFast(order: PutOrder, write: FastWrite, reply: Reply<PutDone>): void {
     const isLive = write.hasValue && (write.expiresAtMs === undefined || write.expiresAtMs > this.node.clock.wallMs());
     const written = { context: write.context, siblings: isLive ? 1 : 0 };
     new PutDriver(this.node.putting, order, responding(reply)).startWith(write, written);

@@ -65,8 +65,8 @@ test.each<[string, string, BucketChange?, Partial<PutCommand>?]>([
     { document: { action: "update", start: new TextEncoder().encode('[{"n":1},{"m":1}]') } },
   ],
 ])("it saves a round trip, and gives what a round gives: %s", (_, value, settings, each) => {
-  useOnlyRounds();
   const [short, long] = [true, false].map((isImmediate) => {
+    if (!isImmediate) useOnlyRounds();
     const { cluster, read, update, third } = written(settings);
     const { done, tookMs } = update(read(), value, { writer: "w", ...each }, isImmediate);
     if (!done.ok) throw new Error(done.failure.detail);

@@ -31,6 +31,11 @@ export interface Call {
    */
   readonly seen?: { readonly context: CausalContext; readonly body: DocumentWrite["read"] } | undefined;
   /**
+   * Set for an update whose function has not waited for anything: the signed context of its read. That read may then
+   * stand in for the call's own (update-reads.ts).
+   */
+  readonly immediateRead?: Uint8Array | undefined;
+  /**
    * A client may send a write on top of its own earlier write before it has the response to that one. This is then the
    * earlier write's operation id. The call runs only once the earlier write is stored. It uses the causal context from
    * that write's response, instead of the older context of the client's read (`seen.context`).

@@ -31,11 +31,7 @@ const FOLLOWING_WAITS_MS = [20, 100, 400];
  * Builds the response that a GET of the key would give if it found the encoded state `body`. The response to a write of
  * a document includes that.
  */
-export type Show = (
-  key: KeyId,
-  body: Uint8Array | undefined,
-  counted: Pick<Got, "needed" | "received" | "fallbacks">,
-) => Got;
+type Show = (key: KeyId, body: Uint8Array | undefined, counted: Pick<Got, "needed" | "received" | "fallbacks">) => Got;
 
 export function startDocument(
   rounds: Rounds,
@@ -62,6 +58,7 @@ export function startDocument(
     sloppy,
     copies,
     seen: hasContext || action === "update" || follows ? { context, body: read } : undefined,
+    immediateRead: plan.isImmediate ? plan.context : undefined,
     follows,
     action,
     judgesAttempt: plan.judgesAttempt,

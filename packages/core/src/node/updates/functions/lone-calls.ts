@@ -1,8 +1,8 @@
 /**
- * Writes the usual patch on the fast path (decision 96, I1330). If no other call waits for the key, and the quorum read
- * has found exactly this node's one version, there is nothing to merge and no earlier attempt to search for. The
- * function runs on that version, and the fast path computes the same state that versions-round.ts would. Anything else,
- * also a refusal, is left to versions-round.ts.
+ * Writes the usual patch, update or save on the fast path (decision 96, I1330). If no other call waits for the key, and
+ * the quorum read has found exactly this node's one version, there is nothing to merge and no earlier attempt to search
+ * for. The function runs on that version, and the fast path computes the same state that versions-round.ts would.
+ * Anything else, also a refusal, is left to versions-round.ts.
  */
 import { computedHere, isOffloaded } from "../../../base/computation.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
@@ -13,14 +13,13 @@ import type { KeyState } from "../../../versions/key-state.js";
 import { PlainState } from "../../../versions/plain/plain-state.js";
 import type { FastWrite } from "../../fast-path/fast-writes.js";
 import type { Copy } from "../../replica/states.js";
-import { writeIdOf } from "../../writes/write-ids.js";
 import type { FunctionParts } from "../collaborators.js";
 import { kindRefusal } from "../../plans/kind-check.js";
 import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
-import { attemptOn, orderOf } from "./version-orders.js";
+import { functionInput } from "./function-input.js";
+import { orderOf } from "./version-orders.js";
 import type { Settling } from "./settling.js";
-import { demandsOf } from "../../plans/demands.js";
 
 /**
  * The result of running a function, such as a patch, on the fast path. The key's record is not locked there, so the
@@ -33,7 +32,6 @@ export interface LoneWrite {
 }
 
 const NOTHING = new Uint8Array();
-const NO_RULES = {};
 
 export class LoneCalls {
   readonly #plain = new PlainState();
@@ -121,35 +119,12 @@ export class LoneCalls {
     return this.settling.isDue(request, state) ? undefined : state;
   }
 
-  /**
-   * Builds the input for the call's function, such as a patch, from the key's only version. Returns undefined if that
-   * version's value has expired.
-   */
+  /** The input for the call's function, from the key's only version. Undefined if that version's value has expired. */
   #inputOf(call: Call, { siblings, vector }: KeyState, isFromQuorum: boolean): FunctionInput<unknown> | undefined {
-    const { buckets, clock, primitives, releases, settings } = this.node;
-    const { argument, operation, receipt, request, seen } = call;
-    const nowMs = clock.wallMs();
+    const nowMs = this.node.clock.wallMs();
     if (this.#plain.expiresAtMs <= nowMs) return undefined;
-    const { merge = NO_RULES, changes, conflicts } = buckets.configOf(request.key.id);
-    const versions = withReleases(siblings, releases.timeOfRelease02);
-    return {
-      argument,
-      versions,
-      seen: seen && { context: seen.context, versions },
-      vector,
-      isFromQuorum,
-      attempt: "first",
-      isPrepared: false,
-      operation: operation && attemptOn(primitives, operation, vector),
-      receipt,
-      writeId: writeIdOf(this.node, receipt),
-      settled: undefined,
-      nowMs,
-      rules: merge,
-      demands: demandsOf(buckets.configOf(request.key.id)),
-      changes: conflicts === "lww" ? "off" : changes,
-      gone: undefined,
-      valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
-    };
+    const versions = withReleases(siblings, this.node.releases.timeOfRelease02);
+    const seen = call.seen && { context: call.seen.context, versions };
+    return functionInput(this.node, call, { versions, seen, vector, isFromQuorum, nowMs });
   }
 }

@@ -150,7 +150,7 @@ export class Permits {
    */
   enter({ key, deadlineAtMs }: Request, run: Waiter["run"]): void {
     const { clock, deadlines } = this.node;
-    if (this.tenureOf(key.partition) !== undefined) return run(this.enterAlone(key.partition));
+    if (this.tenureOf(key.partition) !== undefined) return run(this.#entry(this.#deskOf(key.partition), true));
     const desk = this.#deskOf(key.partition);
     if (desk.waiters.length === 0) desk.ticket = this.#ticket = Math.min(this.#ticket + 1, TICKET_MAX);
     const waiter: Waiter = { run, deadline: undefined };
@@ -170,14 +170,6 @@ export class Permits {
   tenureOf(partition: number): number | undefined {
     const desk = this.#desks.get(partition);
     return desk?.wholeFor === this.node.placements.of(partition) && desk.askers.length === 0 ? desk.tenure : undefined;
-  }
-
-  /**
-   * Lets a round of writes of a document run at once, without asking any member for a permit. Call it only while
-   * {@link tenureOf} says that this node holds all permits of the partition.
-   */
-  enterAlone(partition: number): RoundPermit {
-    return this.#entry(this.#deskOf(partition), true);
   }
 
   handle({ partition, ticket }: AskPermit, name: string, answer: Asker["answer"]): void {

@@ -7,6 +7,7 @@ import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
+import { bodyIn, digestIn } from "../../../replication/record.js";
 import type { Dot } from "../../../versions/actor.js";
 import type { PastOperation } from "../../../versions/past-operation.js";
 import type { Reply } from "../../api/api.js";
@@ -24,6 +25,7 @@ import { LoneCalls } from "./lone-calls.js";
 import type { RoundPermit, Permits } from "./permits.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
+import { UpdateReads } from "./update-reads.js";
 import { reviveContexts } from "./version-orders.js";
 import { VersionsRound, type Ahead, type Gathered, type Pending } from "./versions-round.js";
 
@@ -65,7 +67,8 @@ const UNCHANGED = fail("unpatchable", "no function has made a version");
 
 export class Rounds {
   readonly #queue: RoundQueue<Waiting>;
-  readonly settling: Settling;
+  readonly updateReads: UpdateReads;
+  readonly #settling: Settling;
   readonly #lone: LoneCalls;
 
   constructor(
@@ -74,8 +77,9 @@ export class Rounds {
     readonly permits: Permits,
   ) {
     this.#queue = new RoundQueue(node.clock, (line) => this.#run(line));
-    this.settling = new Settling(node);
-    this.#lone = new LoneCalls(node, writes, this.settling);
+    this.updateReads = new UpdateReads(node.clock, permits);
+    this.#settling = new Settling(node);
+    this.#lone = new LoneCalls(node, writes, this.#settling);
   }
 
   start(call: Call, reply: WriteDone<Applied>, check?: Check): void {
@@ -125,6 +129,11 @@ export class Rounds {
         }
         next();
       };
+      // An update's own read stands in for the round's only on the fast path, where nothing has changed since that read.
+      if (round.length === 1 && this.updateReads.isEnoughFor(lead.call)) {
+        const order = { request, w: lead.call.w, sloppy, isOneEnough: false };
+        if (this.#writeAlone(order, lead, this.#ownCopy(request), entry, end)) return;
+      }
       // A read from before a stall may lack what the other owners have written meanwhile (I1721).
       const begunAtMs = this.node.clock.monotonicMs();
       const mustReadAgain = (): boolean => {
@@ -157,6 +166,13 @@ export class Rounds {
       for (const each of round) if (each.call.needs !== "nothing") answer(each, outcomeFor(each, outcome));
       done(ok(UNREAD), r);
     });
+  }
+
+  /** This node's copy of the key, as the result of a read. It has no state unless the record is in memory. */
+  #ownCopy({ key }: Request): ReadResult {
+    const record = this.node.replica.glance(key);
+    if (record === undefined || record === "absent") return UNREAD;
+    return { merged: { body: bodyIn(record), digest: digestIn(record) }, needed: 1, received: 1, fallbacks: 0 };
   }
 
   /**
@@ -218,7 +234,7 @@ export class Rounds {
     };
     if (round.some(({ call }) => asksOwners(call))) dotSearch.searchOwners(request, ids, reached, answered);
     else dotSearch.searchHere(request.key, ids, answered);
-    this.settling.ask(request, found, (result) => {
+    this.#settling.ask(request, found, (result) => {
       settled = result;
       answered();
     });

@@ -26,7 +26,6 @@ import { hadNoEffect, refusalIn } from "../../receipts/no-effect.js";
 import { recordOf, type Change, type Discarding, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../../plans/clock-check.js";
-import { writeIdOf } from "../../writes/write-ids.js";
 import type { FunctionParts } from "../collaborators.js";
 import { discardingOf, withMissed } from "../../writes/discarded-candidates.js";
 import { versionsRead } from "../../writes/version-metadata.js";
@@ -34,9 +33,9 @@ import { kindRefusal } from "../../plans/kind-check.js";
 import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
 import { PASSED_ON_MAX } from "./confirmed-states.js";
-import { attemptOn, orderOf } from "./version-orders.js";
+import { functionInput } from "./function-input.js";
+import { orderOf } from "./version-orders.js";
 import type { Settled } from "./settling.js";
-import { demandsOf } from "../../plans/demands.js";
 
 /**
  * What this node has learned from the other owners before it applies a round: their merged state, and the receipts of
@@ -151,8 +150,8 @@ export class VersionsRound {
 
   /** Builds the input that the call's function would get if it were applied next, or returns the call's refusal. */
   inputOf({ call, isPrepared }: Pending, earlier = this.#earlier(call)): Outcome<FunctionInput<unknown>> {
-    const { buckets, clock, membership, primitives, releases, settings } = this.node;
-    const { argument, operation, receipt } = call;
+    const { buckets, clock, membership, releases } = this.node;
+    const { operation } = call;
     const state = this.#state;
     // The key's bucket may have been deleted, and created again as another kind, while the call waited.
     const refusal = kindRefusal(buckets, call.request);
@@ -162,7 +161,7 @@ export class VersionsRound {
     if (earlier.kind === "mismatch") return earlier.refusal;
     const { failure } = this.gathered.searched;
     if (failure && earlier.kind !== "done" && operation?.maybeRetry === true && !call.sloppy) return failure;
-    const { merge = {}, changes, conflicts, ttl } = buckets.configOf(this.key.id);
+    const { ttl } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     const versions = withReleases(versionsOf(this.node.states.withoutExpired(state, nowMs)), releases.timeOfRelease02);
     const own = call.follows && earlier.kind !== "done" ? this.#followed(call, call.follows) : ok(call.seen);
@@ -177,27 +176,20 @@ export class VersionsRound {
     // read. So the function that writes the document gets those versions, as `gone`. A writer over HTTP cannot send
     // them along with its write, but this node may still store them as expired values.
     const expired = call.hasBase === true && !ttl && !hasValue ? valued(state) : undefined;
-    return ok({
-      argument,
+    const isDone = earlier.kind === "done" && !refusalIn(earlier.receipt);
+    const input = functionInput(this.node, call, {
       versions,
       seen,
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
-      attempt:
-        earlier.kind === "done" && !refusalIn(earlier.receipt) ? "done" : this.#isRetry(call) ? "retry" : "first",
+      attempt: isDone ? "done" : this.#isRetry(call) ? "retry" : "first",
       isSearchComplete: earlier.kind === "new",
       isPrepared,
-      operation: operation && attemptOn(primitives, operation, state.vector),
-      receipt,
-      writeId: writeIdOf(this.node, receipt),
       settled: this.#last === undefined ? this.gathered.settled?.writes : undefined,
       nowMs,
-      rules: merge,
-      demands: demandsOf(buckets.configOf(this.key.id)),
-      changes: conflicts === "lww" ? "off" : changes,
       gone: read ? valued(read) : expired?.filter(({ dot }) => seen?.context.vector.covers(dot)),
-      valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
     });
+    return ok(input);
   }
 
   /**
