@@ -11,6 +11,7 @@ import { features } from "./keep-features.mjs";
 import { models } from "./keep-models.mjs";
 import { narrow } from "./keep-narrow.mjs";
 import { sites } from "./keep-sites.mjs";
+import { workers } from "./keep-workers.mjs";
 import { runRelease, WRITTEN_AT } from "./run-release.mjs";
 
 const [checkout, release] = process.argv.slice(2);
@@ -164,5 +165,6 @@ if (kvorum("start", "--help").includes("--dynamodb")) contents.features = await 
 if (/^ +link /m.test(kvorum("--help"))) contents.sites = await sites(tools);
 if (kvorum("token", "--help").includes("--grants")) contents.narrow = await narrow(tools, packageUrl);
 if (existsSync(join(server, "dist/yjs.js"))) contents.models = models(tools, packageUrl);
+if (/^ +subscriptions /m.test(kvorum("--help"))) contents.workers = workers(tools, packageUrl);
 writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: tools.nowMs() }));
 tools.pack(new URL(`stored/${release}.tar.br`, import.meta.url));

@@ -40,6 +40,8 @@ export interface Stored {
   readonly narrow: object;
   /** From 0.5.0 on: see keep-models.mjs. */
   readonly models: { readonly folder: string; readonly text: string };
+  /** From 0.7.0 on: see keep-workers.mjs. */
+  readonly workers: { readonly folder: string };
   readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
   readonly embedded: { readonly folder: string; readonly content: Content };
   readonly cluster: {
