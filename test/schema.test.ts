@@ -9,12 +9,9 @@ import { jsonOf, kv } from "./support/http.js";
 import { kvorum } from "./support/program.js";
 import { JSON_TYPE } from "./support/restoring.js";
 import { until } from "./support/until.js";
-import { useRelease } from "./upgrade/releases.js";
 
 const cluster = useCluster({ count: 4 });
 const site = useCluster({ count: 1, flags: ["--replicas", "1"] });
-const release = useRelease("0.6.0");
-const old = useCluster({ count: 1, flags: ["--replicas", "1"], program: release.program });
 
 /** Larger than three gossiped values. */
 const schema = {
@@ -123,14 +120,4 @@ test("a linked site takes the schema, and also the value that it refuses", async
     schema,
     422,
   ]);
-});
-
-test("a cluster with a member of 0.6.0 refuses to set one", async () => {
-  const node = await old().plan("current");
-  await node.start({ program: undefined });
-  await old().settled();
-  expect(jsonOf(await change("goods", { schema }, node.http))).toMatchObject({
-    status: 400,
-    detail: expect.stringContaining("0.6.0"),
-  });
 });

@@ -9,13 +9,10 @@ import { jsonOf, kv as target } from "./support/http.js";
 import { kvorum } from "./support/program.js";
 import { JSON_TYPE } from "./support/restoring.js";
 import { until } from "./support/until.js";
-import { useRelease } from "./upgrade/releases.js";
 
 const cluster = useCluster({ count: 4 });
 const guarded = useCluster({ count: 1, flags: ["--replicas", "1", "--auth"] });
 const single = useCluster({ count: 1, flags: ["--replicas", "1"] });
-const release = useRelease("0.6.0");
-const old = useCluster({ count: 1, flags: ["--replicas", "1"], program: release.program });
 useBrowser();
 
 const http = (at = 0) => cluster().node(at).http;
@@ -187,12 +184,4 @@ test("a subscription needs the permissions of a watch, and a grant cannot create
     const overTcp = (await client([node], { token })).documents("orders").subscribe("all", () => {});
     await expect(overTcp).rejects.toMatchObject({ code: "forbidden" });
   }
-});
-
-test("a cluster with a member of 0.6.0 refuses to create one", async () => {
-  const node = await old().plan("current");
-  await node.start({ program: undefined });
-  await old().settled();
-  const refused = jsonOf(await send("PUT", "/v1/subscriptions/orders/job", {}, node.http));
-  expect(refused).toMatchObject({ status: 400, detail: expect.stringContaining("upgrade") });
 });

@@ -18,36 +18,10 @@ import { LAST_RELEASE } from "./releases.js";
  * Wrong results of a release that were corrected on purpose. `difference` is the beginning of what this test reports.
  * Those of earlier releases have no effect, and can go.
  */
-const CORRECTED: readonly { release: string; command: string; difference: string; reason: string }[] = [
-  {
-    release: "0.6.0",
-    command: "kvorum bucket issues",
-    difference: 'the line "index        byCreated',
-    reason: "An index that the command adds is listed by its name, as a declared one is, and no longer last.",
-  },
-  {
-    release: "0.6.0",
-    command: "kvorum bucket ",
-    difference: 'the line "changes      digests"',
-    reason: "Documents keep no earlier values.",
-  },
-];
+const CORRECTED: readonly { release: string; command: string; difference: string; reason: string }[] = [];
 
 /** Upgrade steps, as edits of the commands and programs that need them. Both builds run the edited ones. */
-const STEPS: readonly { release: string; from: string; to: string; reason: string }[] = [
-  {
-    release: "0.6.0",
-    from: "-H 'Kvorum-Writer: bob'",
-    to: "-H 'Kvorum-Writer: bob' -H 'Idempotency-Key: bob'",
-    reason: "Two users save with the context of one read.",
-  },
-  {
-    release: "0.6.0",
-    from: '"carts", { initial: { lines: [] } }',
-    to: '"baskets", { initial: { lines: [] } }',
-    reason: "Another page has given all fields of `carts` the rule `sum`, which now refuses a list.",
-  },
-];
+const STEPS: readonly { release: string; from: string; to: string; reason: string }[] = [];
 
 const withSteps = (command: string): string =>
   STEPS.reduce((text, { release, from, to }) => (release === LAST_RELEASE ? text.replace(from, to) : text), command);

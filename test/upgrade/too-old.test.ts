@@ -135,8 +135,7 @@ describe(`two linked sites of ${REFUSED_RELEASE}, of which one is upgraded`, () 
       (await Promise.all(pair().map(countsAt))).flat().every((each) => each === count),
     );
 
-  // Sites of 0.5.0 and 0.6.0 send the same bytes, so nothing can tell them apart, and nothing is misread.
-  it("go on replicating in both directions", async () => {
+  it("refuse each other, name the upgrade step, and catch up once both are upgraded", async () => {
     const [office, shop] = pair();
     for (const { http } of pair())
       for (const name of LINKS) await send(http.url, "PUT", `buckets/${name}`, { merge: { "/count": "sum" } });
@@ -150,6 +149,11 @@ describe(`two linked sites of ${REFUSED_RELEASE}, of which one is upgraded`, () 
       await add(office.http.url, `${name}/k`, 10);
       await add(shop.http.url, `${name}/k`, 100);
     }
+    await until("the upgraded site names the step", async () =>
+      STEP.test((await office.http.get("/v1/links")).body.toString()),
+    );
+    expect(await countsAt(shop)).toEqual([101, 101]);
+    await upgradeAllAtOnce(sites[1]!());
     await bothCount(111);
   });
 

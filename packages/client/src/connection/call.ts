@@ -3,14 +3,7 @@
  * result or with an error that does not concern only that member. The call also ends when no member is left, the
  * deadline passes, or sending the request again might apply a write twice.
  */
-import {
-  isGrant,
-  type Failure,
-  type Message,
-  type RefusalKind,
-  type SlowPeers,
-  NEEDS_UPGRADE,
-} from "@kvorum/core/client";
+import { isGrant, type Failure, type Message, type RefusalKind, type SlowPeers } from "@kvorum/core/client";
 import { ClosedError, errorOf, KvorumError, OverloadedError, TimeoutError, ValidationError } from "../base/errors.js";
 import { changesBucket, isHedgeable, isLongPoll, mayWrite } from "./may-write.js";
 import { isPassing } from "../base/retryable.js";
@@ -290,10 +283,6 @@ export class Call<T> implements Waiter {
         if (this.#failures.isTokenRejected && this.#renew()) return;
         return this.fail(full ? this.#overloaded() : this.#unreachable());
       }
-      // Do not send a subscription's request, which is recognized by its field `lacksList`, to a member of release 0.6.
-      // That member does not know the message, and would close the connection, which fails the other calls on it.
-      if (member.isOfRelease06 && "lacksList" in this.#message)
-        return this.fail(new ValidationError("bad-parameter", NEEDS_UPGRADE));
       const result = member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
         // Note which token the request was sent with (its `generation`). Do so only now that a connection has taken it,

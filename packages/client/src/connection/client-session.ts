@@ -5,7 +5,6 @@
  */
 import {
   messagesOfClients,
-  PROTOCOL_VERSION,
   sharedLimits,
   SlowPeers,
   MalformedError,
@@ -161,7 +160,7 @@ export class ClientSession implements Dispatcher {
       peers: () => this.#router.members.map(({ promptness }) => promptness),
     });
     this.#router = new Router({
-      hello: { kind: "hello", role: "client", name: options.name ?? "client", instance, process: PROTOCOL_VERSION },
+      hello: { kind: "hello", role: "client", name: options.name ?? "client", instance, process: 0 },
       tokens: this.tokens,
       clock: this.#clock,
       frames: {

@@ -159,14 +159,6 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#state === "open";
   }
 
-  /**
-   * Whether frames are encoded in the protocol of release 0.6. That is so until the other side's handshake message
-   * shows a later release.
-   */
-  get speaksRelease06(): boolean {
-    return this.#parser.encoder === this.options.messages.release06;
-  }
-
   /** Whether the connection was established, so that sent frames may have arrived. */
   get reached(): boolean {
     return this.#reached;

@@ -225,10 +225,6 @@ export class MemberConnection {
     return this.#greeted && this.open;
   }
 
-  get isOfRelease06(): boolean {
-    return this.#greeted && this.#frames.speaksRelease06;
-  }
-
   get isGathering(): boolean {
     return this.greeted && this.#frames.queuedBytes > 0;
   }

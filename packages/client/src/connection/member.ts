@@ -175,10 +175,6 @@ export class Member {
     return this.#unchecked.length > 0;
   }
 
-  get isOfRelease06(): boolean {
-    return this.#connection?.isOfRelease06 === true;
-  }
-
   /** Whether the member is connected, and the handshake has completed. */
   get ready(): boolean {
     return this.#connection?.greeted === true;

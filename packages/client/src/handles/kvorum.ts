@@ -10,7 +10,6 @@ import type { Resolved, Siblings } from "../calls/found.js";
 import { ownTypeOf } from "../options/kept.js";
 import { refuseUnknown, taken } from "../options/known-options.js";
 import { editOf, type BucketChange } from "../options/bucket-change.js";
-import { configureAnyRelease } from "../calls/release-0.6/whole-settings.js";
 import { conflictsOf, type Conflict } from "../calls/lists.js";
 import { checkOptions } from "../options/option-check.js";
 import type {
@@ -394,7 +393,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       throw new ValidationError("bad-parameter", `configure() cannot change n: every bucket has ${n} replicas`);
     const config = await at(
       bucket,
-      configureAnyRelease(this.#transport, bucket, edit, { timeoutMs: msOf(timeout), signal }),
+      this.#transport.setBucketConfig(bucket, edit, { timeoutMs: msOf(timeout), signal }),
     );
     this.#declarations.forget(bucket);
     return config;

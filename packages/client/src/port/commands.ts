@@ -62,8 +62,6 @@ export function kindOf(options: KindOptions | undefined): KeyKind {
   return options?.consistent === true ? "consistent" : "plain";
 }
 
-const NO_RECORD = new Uint8Array();
-
 /**
  * Builds the command for a put, a patch or a delete. `writer` is the client's option `name`, which is stored with the
  * new version to show who wrote it.
@@ -80,11 +78,6 @@ export function putCommandOf(
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
-  // A put is *blind* if it is based on nothing: its context is empty, it is no patch, document write or strongly
-  // consistent write, and it does not replace this client's own earlier writes. Unless the caller has given a change
-  // record, it is sent with an empty one. Without that, a node of release 0.6 would treat it as the first update of a
-  // key: a number under the merge rule `sum` would be added to those of concurrent writes, instead of being set.
-  const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   const operation = aged(operationOf(primitives, named, options), options);
   return {
@@ -103,7 +96,7 @@ export function putCommandOf(
     keepsValue,
     operation: options.purge === true && operation !== undefined ? asPurging(operation, "key") : operation,
     writer,
-    changes: changes ?? (isBlind ? NO_RECORD : undefined),
+    changes,
     touch,
     patch,
     document,

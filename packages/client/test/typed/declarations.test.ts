@@ -174,20 +174,6 @@ test("I1736: configure changes only the rules and indexes that it names, and nul
   expect([emptied.merge, emptied.indexes]).toEqual([undefined, { byN, byTag }]);
 });
 
-test("I1736: configure keeps the other rules also at a member of release 0.6", async () => {
-  const node = await startMemoryNode();
-  onTestFinished(() => node.close());
-  const transport = new TransportAround(node);
-  transport.setBucketConfig = async (bucket, change, options) => {
-    if (change.parts?.mode !== "set") return node.setBucketConfig(bucket, change, options);
-    throw errorOf({ code: "bad-parameter", detail: 'a bucket has no "parts"; known are n, r, w', effect: "none" });
-  };
-  const kv = new Kvorum(stackOver(transport));
-  await kv.configure("b", { merge: { ...merge, "/old": "max" } });
-  const changed = await kv.configure("b", { merge: { "/old": null, "/new": "min" }, ttl: 60 });
-  expect([changed.merge, changed.ttl]).toEqual([{ ...merge, "/new": "min" }, 60]);
-});
-
 test.each(["documents", "consistentBucket"] as const)(
   "I1202: %s: a find fails while its index has other paths, also if they changed after the first call",
   async (kind) => {

@@ -19,7 +19,6 @@ import { directoryLimits, readTold, writeTold } from "./directory.js";
 import { linkLimits } from "./limits.js";
 import { WIDE } from "./narrowing.js";
 import { EMPTY_GREETING, haltStates, type Greeting } from "./pairing.js";
-import { GREETING_FOR_RELEASE_06, REVISION_OF_RELEASE_06 } from "./release-0.6.js";
 import { parseLike } from "./shapes.js";
 
 /** The name of the WebSocket subprotocol for links, on which the two sites agree when they open a connection. */
@@ -30,7 +29,7 @@ export const LINK_PROTOCOL = "kvorum-link.1";
  * its `revision`.
  */
 export function isTooOld({ revision = PROTOCOL_VERSION }: LinkMessage<"hello">): boolean {
-  return revision < OLDEST_PROTOCOL && revision !== REVISION_OF_RELEASE_06;
+  return revision < OLDEST_PROTOCOL;
 }
 
 const TEXT_CHARS_MAX = 500;
@@ -47,7 +46,7 @@ const text = mapped(string, plainText, plainText);
 
 const hello: Field<{ greeting: Greeting; wallMs: number; revision?: number }> = {
   write(writer, { greeting, wallMs, revision = PROTOCOL_VERSION }) {
-    writer.string(JSON.stringify({ ...greeting, ...GREETING_FOR_RELEASE_06, revision }));
+    writer.string(JSON.stringify({ ...greeting, revision }));
     writer.u48(wallMs);
   },
   read(reader) {

@@ -179,8 +179,8 @@ export class Lifecycle {
   // ── Accepting other nodes' connections, and reacting when they refuse this node's ──
 
   oldPeerRefusal(hello: Hello): string | undefined {
-    const { facts, environment } = this.#parts;
-    const reason = oldPeerRefusal(facts.gossip, hello);
+    const { environment } = this.#parts;
+    const reason = oldPeerRefusal(hello);
     const logged = this.#refusedOld;
     if (reason === undefined || logged.has(reason) || logged.size >= OLD_PEERS_LOGGED_MAX) return reason;
     logged.add(reason);

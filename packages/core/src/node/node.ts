@@ -58,7 +58,6 @@ import type { KeyQuery } from "./lists/key-lister.js";
 import { UserShares } from "./shares/user-shares.js";
 import { composeSubscriptions, type Subscriptions } from "./subscriptions/subscriptions.js";
 import type { Transactions } from "./transactions/transactions.js";
-import { hasRelease06 } from "./membership/facts/release-0.6.js";
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -140,7 +139,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       quorum: this.#admin.quorum,
       confirmations: this.#admin.confirmations,
       mark: options.start,
-      hasRelease06: () => this.hasRelease06(),
       refusal: () => requests.intake.refusal(),
     });
     this.#lifecycle = new Lifecycle(parts, {
@@ -262,11 +260,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {
     const { primitives, identity } = this.#parts.environment;
     return keyIdOf(primitives, identity.partitions, bucket, key, kind, sort);
-  }
-
-  hasRelease06(): boolean {
-    const { facts, memberTable } = this.#parts.releases;
-    return hasRelease06(facts.gossip, memberTable.ring.members);
   }
 
   contextOfNothing(id: Uint8Array): Uint8Array {

@@ -7,7 +7,7 @@
 import { MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
 import type { AllowedFrames, Encoder, MessageSet } from "./message-set.js";
 import type { Envelope, Message } from "./messages.js";
-import { isSpoken, PROTOCOL_VERSION } from "./protocol.js";
+import { isSpoken, OLDEST_PROTOCOL, PROTOCOL_VERSION } from "./protocol.js";
 
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** The first two bytes of an HTTP response. They show that the connection was opened to the HTTP port by mistake. */
@@ -41,7 +41,7 @@ export function encodeFrame(encoder: Encoder<Message>, writer: Writer, clusterId
   const { message } = envelope;
   const kind = encoder.encode(writer, message);
   // A greeting has the same form in all releases, and its header tells which release the sender runs.
-  const protocol = message.kind === "hello" ? (message.protocol ?? PROTOCOL_VERSION) : encoder.protocolOf(message);
+  const protocol = message.kind === "hello" ? (message.protocol ?? PROTOCOL_VERSION) : encoder.protocol;
   writer.patchU8(start + 2, protocol);
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
@@ -76,7 +76,7 @@ export class FrameParser {
   allowed: AllowedFrames | undefined;
   /**
    * Encodes the frames that go the other way on this connection. The side that opens a connection sends requests before
-   * it has the other side's greeting, so this begins with the form of release 0.6, which both releases read.
+   * it has the other side's greeting, so this begins with the form of the last release, which both releases read.
    */
   encoder: Encoder<Message>;
   #isEnded = false;
@@ -87,7 +87,7 @@ export class FrameParser {
     readonly text: TextCodec,
     public frameBytesMax: number,
   ) {
-    this.encoder = messages.release06;
+    this.encoder = messages.encoderFor(OLDEST_PROTOCOL);
   }
 
   /** The estimated memory that the buffered fragments of an incomplete frame take. */
@@ -198,7 +198,7 @@ export class FrameParser {
     // 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
     if (message.kind !== "hello") return { clusterId, envelope: { requestId, deadlineMs, message } };
-    if (protocol >= PROTOCOL_VERSION) this.encoder = this.messages;
+    this.encoder = this.messages.encoderFor(protocol);
     return { clusterId, envelope: { requestId, deadlineMs, message: { ...message, protocol } } };
   }
 }

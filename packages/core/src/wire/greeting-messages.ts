@@ -27,8 +27,7 @@ export interface Hello {
   readonly instance: number;
   /**
    * 48 random bits, drawn when the sender's process started. They let a node recognise that it has connected to itself.
-   *
-   * A client sends its protocol version here instead, because that is where a node of release 0.6 looks for it.
+   * A client sends 0.
    */
   readonly process: number;
   /**
@@ -48,8 +47,8 @@ export interface Hello {
   readonly marks?: Uint8Array | undefined;
   /**
    * The protocol version in the header of this greeting's frame, by default this release's. It is the sender's own
-   * version, so that a release which is too old refuses the connection. Only release 0.6 sends a lower one, and
-   * an older joining node gets one.
+   * version, so that a release which is too old refuses the connection. Only a joining node that is too old gets
+   * a lower one.
    */
   readonly protocol?: number | undefined;
 }

@@ -5,8 +5,8 @@
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { Descriptor, Sender, Size } from "./descriptor.js";
-import { PROTOCOL_VERSION } from "./protocol.js";
-import { Release06, type Differences } from "./release-0.6/codecs.js";
+import { OLDEST_PROTOCOL, PROTOCOL_VERSION } from "./protocol.js";
+import type { Differences, Form } from "./release-0.7/codecs.js";
 
 /**
  * The maximum frame size, including the header, indexed by the number of the message kind. It is 0 or undefined for a
@@ -24,33 +24,49 @@ const bytesMax: Readonly<Record<Size, number>> = {
 export interface Encoder<Message> {
   /** Appends the message's bytes and returns the number of its kind. */
   encode(writer: Writer, message: Message): number;
-  /** The protocol version for the header of the message's frame. It tells the receiver which form the bytes have. */
-  protocolOf(message: Message): number;
+  /** The protocol version for the frames' headers. It tells the receiver which form the bytes have. */
+  readonly protocol: number;
 }
 
 export class MessageSet<Message extends { readonly kind: string }> implements Encoder<Message> {
-  readonly release06: Release06<Message>;
+  readonly protocol = PROTOCOL_VERSION;
   readonly #byKind: Readonly<Record<string, Descriptor<Message>>>;
   /**
    * The descriptors, indexed by the number of their kind. This is an array rather than a map for speed, because it is
    * read for every frame.
    */
   readonly #byNumber: (Descriptor<Message> | undefined)[] = [];
+  /** The kinds whose bytes differ in the last release, and the readers of its early requests, by the same numbers. */
+  readonly #forms: (Form<Message> | undefined)[] = [];
+  readonly #early: (((reader: Reader) => Message) | undefined)[] = [];
   readonly #allowed = new Map<Sender, AllowedFrames>();
 
   /** `descriptors` maps each message kind to its descriptor. Only messages of these kinds may be encoded. */
-  constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>, differences: Differences<Message>) {
-    this.release06 = new Release06(descriptors, differences);
+  constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>, { forms, early }: Differences<Message>) {
     this.#byKind = descriptors;
-    for (const descriptor of Object.values(descriptors)) this.#byNumber[descriptor.number] = descriptor;
+    for (const [kind, descriptor] of Object.entries(descriptors) as [Message["kind"], Descriptor<Message>][]) {
+      this.#byNumber[descriptor.number] = descriptor;
+      this.#forms[descriptor.number] = forms[kind] as Form<Message> | undefined;
+      this.#early[descriptor.number] = early?.[kind];
+    }
   }
 
   numberOf(kind: Message["kind"]): number {
     return (this.#byKind[kind] as Descriptor<Message>).number;
   }
 
-  protocolOf(): number {
-    return PROTOCOL_VERSION;
+  /**
+   * The encoder for a peer that has greeted in this protocol version. A peer that is too old gets only its refusal,
+   * which it can read because the frames have its own version.
+   */
+  encoderFor(protocol: number): Encoder<Message> {
+    if (protocol >= PROTOCOL_VERSION) return this;
+    const encode = (writer: Writer, message: Message): number => {
+      const descriptor = this.#byKind[message.kind] as Descriptor<Message>;
+      (this.#forms[descriptor.number] ?? descriptor).write(writer, message);
+      return descriptor.number;
+    };
+    return { protocol, encode };
   }
 
   encode(writer: Writer, message: Message): number {
@@ -63,8 +79,10 @@ export class MessageSet<Message extends { readonly kind: string }> implements En
    * Decodes a message of the kind with this `number`. `protocol` is the version in its frame, by default the latest.
    */
   decode(number: number, reader: Reader, protocol = PROTOCOL_VERSION): Message {
-    const read = protocol < PROTOCOL_VERSION ? this.release06.readerOf(number) : undefined;
-    if (read !== undefined) return read(reader);
+    if (protocol < PROTOCOL_VERSION) {
+      const read = (protocol < OLDEST_PROTOCOL ? this.#early[number] : undefined) ?? this.#forms[number]?.read;
+      if (read !== undefined) return read(reader);
+    }
     const descriptor = this.#byNumber[number];
     if (descriptor === undefined) throw new MalformedError(`message kind ${number}: unknown to this version`);
     return descriptor.read(reader);
@@ -83,7 +101,6 @@ export class MessageSet<Message extends { readonly kind: string }> implements En
       const most = isUnknown ? sharedLimits.helloBytesMax : bytesMax[size];
       if (senders.includes(sender)) frames[number] = most;
     }
-    this.release06.allowOwnKinds(sender, frames);
     this.#allowed.set(sender, frames);
     return frames;
   }

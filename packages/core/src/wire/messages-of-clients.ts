@@ -10,7 +10,7 @@ import { MessageSet } from "./message-set.js";
 import type { Message } from "./messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
-import { codecsOfClients } from "./release-0.6/clients.js";
+import { formsOfClients } from "./release-0.7/clients.js";
 import { routingMessages } from "./routing-messages.js";
 import { subscriptionMessages } from "./subscription-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
@@ -29,5 +29,5 @@ export const messagesOfClients = new MessageSet<Message>(
     ...transactionMessages,
     ...watchMessages,
   },
-  codecsOfClients,
+  { forms: formsOfClients },
 );

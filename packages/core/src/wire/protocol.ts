@@ -1,21 +1,22 @@
 /** Which releases work together: each one with the release before it and the one after it (decision 47). */
-import { BASE_PROTOCOL } from "./release-0.6/codecs.js";
 
 /** The version of the packages. `npm run release` sets it. */
 export const RELEASE = "0.8.0";
 /** The newest protocol version. It is incremented when a message changes for the first time after a release. */
-export const PROTOCOL_VERSION = 7;
+export const PROTOCOL_VERSION = 8;
 
 /** The oldest release whose nodes and clients can work with this one, and its protocol version. */
-export const OLDEST_RELEASE = "0.6.0";
-export const OLDEST_PROTOCOL = 6;
+export const OLDEST_RELEASE = "0.7.0";
+export const OLDEST_PROTOCOL = 7;
+/** The first protocol version whose greetings and refusals have today's form. */
+export const COMMON_PROTOCOL = 2;
 
 /**
- * Whether frames with this version in their header are read. Release 0.6 labels each frame with the version in which
- * its message last changed, so a low number does not show that the sender is too old. Its greeting shows that.
+ * Whether frames with this version in their header are read. Those of too old a release are, so that its greeting or
+ * its request to join can be refused with the upgrade step.
  */
 export function isSpoken(protocol: number): boolean {
-  return protocol >= BASE_PROTOCOL && protocol <= PROTOCOL_VERSION + 1;
+  return protocol >= COMMON_PROTOCOL && protocol <= PROTOCOL_VERSION + 1;
 }
 
 const upgradeSteps = {

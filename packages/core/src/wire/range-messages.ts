@@ -32,7 +32,7 @@ export interface ClientRange {
   readonly limit: number;
   readonly r: QuorumArg | undefined;
   readonly cursor: string;
-  /** Asks only for the number of results in the page. A node of release 0.6 sends the results anyway. */
+  /** Asks only for the number of results in the page. */
   readonly isCount?: boolean | undefined;
 }
 

@@ -132,7 +132,7 @@ export const watchMessages = declared({
     size: "any",
     ...fields({
       ...watchedFields,
-      /** The cursor after each change but the last. A node of release 0.6 sends none. */
+      /** The cursor after each change but the last. */
       cursors: optional(list(string)),
     }),
   }),

@@ -21,7 +21,7 @@ const example: readonly Frame[] = [
     envelope: {
       requestId: 0,
       deadlineMs: 0,
-      message: { kind: "hello", role: "client", name: "example", instance: 0, process: 0, protocol: 7 },
+      message: { kind: "hello", role: "client", name: "example", instance: 0, process: 0, protocol: 8 },
     },
   },
   {

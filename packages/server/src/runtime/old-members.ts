@@ -5,19 +5,21 @@
  */
 import type { SecureContext } from "node:tls";
 import { dial } from "@kvorum/client/internal";
-import { copyOf, FRAME_HEADER_BYTES, oldMembersIn, PROTOCOL_VERSION, tooOld, type Primitives } from "@kvorum/core";
+import {
+  COMMON_PROTOCOL,
+  copyOf,
+  FRAME_HEADER_BYTES,
+  oldMembersIn,
+  PROTOCOL_VERSION,
+  tooOld,
+  type Primitives,
+} from "@kvorum/core";
 import { parseAddress, type Address } from "../config/address.js";
 import { ConfigError } from "../config/config-error.js";
 import { frameIn, headerOf, HELLO, type FrameHeader } from "../network/tcp/any-protocol.js";
 import type { Certificates } from "../network/tls/certificates.js";
 
 const ANSWER_MS = 2_000;
-/**
- * A starting node checks whether other members run a release that is too old, by sending them a greeting (the peer
- * protocol's handshake). The first greeting to each uses this protocol version, which old nodes can read too, so that
- * their response names their cluster and their version.
- */
-const COMMON_PROTOCOL = 2;
 
 export interface Probing {
   readonly primitives: Primitives;
@@ -75,6 +77,7 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
   const tls = probing.certificates;
   const contexts = tls === undefined ? [undefined] : tls.isOptional ? [tls.context, undefined] : [tls.context];
   for (const context of contexts) {
+    // Old nodes can read this version too, so that their response names their cluster and their version.
     const answer = await greet(probing, target, context, COMMON_PROTOCOL);
     if (answer === "cut off") continue;
     if (answer === "silent" || answer.protocol >= PROTOCOL_VERSION) return false;

@@ -27,7 +27,7 @@ async function ask(answerTo: (protocol: number) => Hello | Refused): Promise<voi
 }
 
 test("a seed that refuses only today's protocol is too old", async () => {
-  await expect(ask((protocol) => (protocol === 2 ? HELLO : REFUSED))).rejects.toThrow("roll all nodes to 0.6.0 first");
+  await expect(ask((protocol) => (protocol === 2 ? HELLO : REFUSED))).rejects.toThrow("roll all nodes to 0.7.0 first");
 });
 
 test("a seed that refuses every greeting, as one does while it starts, is not", async () => {

@@ -8,7 +8,6 @@
  */
 import {
   allMessages,
-  PROTOCOL_VERSION,
   adminPrefixes,
   assignmentProblem,
   decodeAssignments,
@@ -63,7 +62,7 @@ export class Distortion {
     const altered = this.#altered(message.kind, content);
     try {
       const payload = new Writer(text);
-      const encoder = (frame[PROTOCOL_AT] as number) < PROTOCOL_VERSION ? allMessages.release06 : allMessages;
+      const encoder = allMessages.encoderFor(frame[PROTOCOL_AT] as number);
       encoder.encode(payload, isGossip ? { ...message, payload: this.#gossip(altered) } : (altered as Message));
       return this.#damaged(frame, payload.take());
     } catch {

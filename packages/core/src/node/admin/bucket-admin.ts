@@ -17,7 +17,6 @@ import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { schemaText } from "../api/schema-setting.js";
-import { hasRelease06 } from "../membership/facts/release-0.6.js";
 import type { Environment } from "../environment.js";
 
 export interface BucketAdminOptions {
@@ -105,13 +104,8 @@ export class BucketAdmin {
 
   #schemaRefusal(bucket: string, { schema }: BucketChange): Outcome<never> | undefined {
     if (!schema) return undefined;
-    const { facts, membership, buckets } = this.#options;
+    const { buckets } = this.#options;
     if (bucket === SYSTEM_BUCKET) return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself`);
-    if (hasRelease06(facts.gossip, membership.memberTable.ring.members))
-      return fail(
-        "bad-parameter",
-        "a member still runs 0.6.0, and would not enforce a schema; upgrade all members first",
-      );
     const text = schemaText(schema);
     const { schema: old } = buckets.config(bucket);
     if (old !== undefined && schemaText(old) === text) return undefined;

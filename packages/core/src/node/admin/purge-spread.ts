@@ -6,7 +6,6 @@ import { limits } from "../../base/limits.js";
 import { all, IDLE, sleep, type Task } from "../../base/task.js";
 import { PURGES_PER_PAGE, type AskPurges } from "../../wire/history-messages.js";
 import type { Hints } from "../handoff/hints.js";
-import { hasRelease06 } from "../membership/facts/release-0.6.js";
 import type { Releases } from "../membership/members/releases.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
 import type { Purges } from "../replica/purges.js";
@@ -53,11 +52,10 @@ export class PurgeSpread {
 
   /** Asks the members that seem alive, and for whose instance ID `isAsked` holds. `timeoutMs` is for each request. */
   *catchUp(timeoutMs: number, isAsked = (_instance: number): boolean => true): Task {
-    const { environment, membership, releases } = this.#options;
+    const { environment, membership } = this.#options;
     const others = membership.memberTable
       .members()
-      .filter(({ name, instance }) => name !== environment.self && membership.seemsAlive(name) && isAsked(instance))
-      .filter((member) => !hasRelease06(releases.facts.gossip, [member]));
+      .filter(({ name, instance }) => name !== environment.self && membership.seemsAlive(name) && isAsked(instance));
     yield* all(others.map(({ name, instance }) => this.#fetch(name, instance, timeoutMs)));
   }
 

@@ -213,8 +213,6 @@ export interface NodeApi {
    * replaces no value (I1130).
    */
   contextOfNothing(id: Uint8Array): Uint8Array;
-  /** Whether some member may still run release 0.6. */
-  hasRelease06(): boolean;
   /**
    * Derives the tag by which a write and its retries are recognized, from the idempotency key and the write's content.
    * `attempt` is 1 for the first attempt; undefined means that there may have been earlier attempts.

@@ -43,8 +43,6 @@ export function subscriptionRequestOf<Request extends SubscriptionRequest>(
   return ok({ ...request, lacksList: refusalOf(caller, "list", request.bucket) !== undefined });
 }
 
-export const NEEDS_UPGRADE = "subscriptions need 0.7.0 on all members; finish the upgrade first";
-
 export function subscriptionNameProblem(name: string): string | undefined {
   if (typeof name === "string" && /^(?!\.+$)[A-Za-z0-9._-]{1,64}$/.test(name)) return undefined;
   return `a subscription's name is 1-64 of A-Z a-z 0-9 . _ -, and not only dots, such as "mailer"`;

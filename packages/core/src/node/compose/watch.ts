@@ -5,7 +5,6 @@
 import { limits } from "../../base/limits.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { WatchStats } from "../api/watch.js";
-import { hasRelease06 } from "../membership/facts/release-0.6.js";
 import { KeyReader } from "../watch/key-reader.js";
 import { Moments, type MirrorOptions } from "../watch/mirror.js";
 import { LogMemory } from "../watch/notice-log.js";
@@ -64,7 +63,6 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     copiesOf,
     isStray,
     texts: new PositionTexts(environment),
-    hasRelease06: () => hasRelease06(parts.facts.gossip, membership.memberTable.members()),
     boot: changes.boot,
     refusal: () => requests.intake.refusal(),
   });

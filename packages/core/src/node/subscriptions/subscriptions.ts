@@ -36,15 +36,7 @@ export type LeaderRequest = MessageOf<"lead" | "feed-places" | "subscription-sta
 const STARTING = fail("overloaded", "this node is catching up with the others; ask again, or another node");
 
 type OfLinks = "ownFeed" | "majorities" | "canServe";
-type OfNode =
-  | "progress"
-  | "coordinator"
-  | "keyReader"
-  | "quorum"
-  | "confirmations"
-  | "mark"
-  | "hasRelease06"
-  | "refusal";
+type OfNode = "progress" | "coordinator" | "keyReader" | "quorum" | "confirmations" | "mark" | "refusal";
 
 export function composeSubscriptions(
   parts: Omit<SubscriptionsOptions, OfLinks | OfNode>,

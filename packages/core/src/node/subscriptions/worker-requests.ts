@@ -19,7 +19,7 @@ import type {
 } from "../../wire/subscription-messages.js";
 import { isWatched, type WatchScope } from "../../wire/watch-messages.js";
 import type { Confirmations } from "../admin/confirmations.js";
-import { NEEDS_UPGRADE, subscriptionLimits, subscriptionNameProblem } from "../api/subscriptions.js";
+import { subscriptionLimits, subscriptionNameProblem } from "../api/subscriptions.js";
 import { fullNameOf, type Subscription, type SubscriptionName } from "../membership/subscription-facts.js";
 import { idProblem } from "../rpc/message-check.js";
 import { scopeProblem } from "../watch/watches.js";
@@ -32,7 +32,6 @@ export interface WorkerRequestsOptions extends LeaderOptions {
   readonly scope: Scope;
   readonly leaderService: LeaderService;
   readonly confirmations: Confirmations;
-  readonly hasRelease06: () => boolean;
 }
 
 type Said = Outcome<SubscriptionSaid>;
@@ -66,8 +65,6 @@ export class WorkerRequests {
     const { environment, ask } = this.options;
     const problem = bucketProblem(request.bucket) ?? subscriptionNameProblem(request.name);
     if (problem !== undefined) return fail("bad-parameter", problem);
-    if (this.options.hasRelease06() && this.options.subscriptionFacts.get(request) === undefined)
-      return fail("bad-parameter", NEEDS_UPGRADE);
     const leader = this.#leaderOf(request);
     if (leader === environment.self) {
       if (request.kind === "work-on-subscription") return yield* this.#work(request, hangup);

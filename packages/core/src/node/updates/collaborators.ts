@@ -30,7 +30,7 @@ export interface FunctionParts
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf" | "isStray">;
-  readonly releases: Pick<Releases, "timeOfRelease02" | "includes06">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly dotSearch: DotSearch;
   readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "hold" | "glance">;

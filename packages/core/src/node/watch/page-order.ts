@@ -47,11 +47,7 @@ export class PageCursors {
   readonly #left: Map<Mirror, { readonly stretch: Stretch; place: number }>;
   readonly #passed = new Set<Heard>();
 
-  constructor(
-    stretches: readonly Stretch[],
-    /** False while a member of release 0.6 may have to read the position. */
-    readonly mayListAhead: boolean,
-  ) {
+  constructor(stretches: readonly Stretch[]) {
     this.#left = new Map(stretches.map((stretch) => [stretch.mirror, { stretch, place: 0 }]));
     for (const left of this.#left.values()) this.#advance(left);
   }
@@ -63,8 +59,7 @@ export class PageCursors {
       this.#passed.add(heard);
       this.#advance(left);
       const ahead = (cursor.ahead ?? []).filter((number) => number > cursor.number);
-      if (heard.notice.number > cursor.number && this.mayListAhead && ahead.length < AHEAD_MAX)
-        ahead.push(heard.notice.number);
+      if (heard.notice.number > cursor.number && ahead.length < AHEAD_MAX) ahead.push(heard.notice.number);
       cursor.ahead = ahead;
     }
   }

@@ -25,7 +25,6 @@ export interface WatcherOptions {
   /** The least number of members that store each acknowledged write of the bucket. */
   readonly copiesOf: (bucket: string) => number;
   readonly texts: PositionTexts;
-  readonly hasRelease06: () => boolean;
 }
 
 export interface Changes {
@@ -183,8 +182,8 @@ export class Watcher {
     keys: readonly Heard[][],
     outcomes: readonly Outcome<SharedRead>[],
   ): { readonly page: Changes; readonly passed: number } {
-    const { texts, hasRelease06 } = this.options;
-    const moving = new PageCursors(stretches, keys.length > 1 && !hasRelease06());
+    const { texts } = this.options;
+    const moving = new PageCursors(stretches);
     const changes: KeyChange[] = [];
     const cursors: string[] = [];
     let passed = 0;

@@ -19,7 +19,7 @@ import type { LateAttempts } from "./late-attempts.js";
  * `touch`, which says that the write only changes the value's expiry.
  */
 export interface ExtensionParts extends Pick<Environment, "clock"> {
-  readonly releases: Pick<Releases, "timeOfRelease02" | "includes06">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;
   readonly replica: Pick<Replica, "recent">;
   readonly states: States;
@@ -35,7 +35,7 @@ export interface WriteParts extends Pick<Environment, "self" | "identity" | "set
   readonly attempts: Pick<LateAttempts, "stampOf" | "mayBePassedOver">;
   readonly placements: Pick<Placements, "isOwner">;
   readonly buckets: Pick<Buckets, "modeOf" | "floorOf" | "configOf">;
-  readonly releases: Pick<Releases, "timeOfRelease02" | "includes06">;
+  readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly dotSearch: DotSearch;
   readonly noEffect: NoEffect;

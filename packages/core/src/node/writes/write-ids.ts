@@ -3,13 +3,11 @@
  * the same one. Readers see these names for as long as the element lives, and a write's receipt is a hash of its whole
  * value. So the ID is keyed with the cluster's secret, or a reader could check guesses of that value with it (I1775).
  */
-import type { Releases } from "../membership/members/releases.js";
 import type { States } from "../replica/states.js";
 
 export function writeIdOf(
-  { states, releases }: { readonly states: States; readonly releases: Pick<Releases, "includes06"> },
+  { states }: { readonly states: States },
   receipt: Uint8Array | undefined,
 ): Uint8Array | undefined {
-  // Another attempt may run on a member of release 0.6, which takes the receipt itself.
-  return receipt === undefined || releases.includes06 ? receipt : states.primitives.keyedHash(states.secret, receipt);
+  return receipt && states.primitives.keyedHash(states.secret, receipt);
 }

@@ -59,12 +59,12 @@ test.each([false, true])("I1072: a faulty caller changes no key outside its pref
   expect(mock.call({ prefix: "" }).halt).toContain('is for b (prefix "shop7/"), but at the calling site for b');
 });
 
-test("I1075: a site of too old a release is refused before it is paired, and one of 0.6 is not", () => {
+test("I1075: a site of too old a release is refused before it is paired, and one of the last release is not", () => {
   const { sites } = world();
   const mock = new MockSite(sites);
-  expect(mock.call({}, 1).halt).toContain("upgrade it to 0.6.0 or later");
+  expect(mock.call({}, 2).halt).toContain("upgrade it to 0.7.0 or later");
   expect(sites.node("hq").links.list()).toMatchObject([{ state: "waiting" }]);
-  expect(mock.call({}, 2).halt).toBeUndefined();
+  expect(mock.call({}, 7).halt).toBeUndefined();
 });
 
 test("I1072: a faulty read-only caller changes no key, no setting and no name, and releases only its own hold", () => {

@@ -179,10 +179,6 @@ export class FakeNode implements NodeApi {
     oldestTombstoneMs: 12_000,
   };
 
-  hasRelease06(): boolean {
-    return false;
-  }
-
   contextOfNothing(): Uint8Array {
     return Uint8Array.of(9);
   }

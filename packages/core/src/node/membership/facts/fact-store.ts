@@ -17,7 +17,7 @@ import { GossipState, START_KEY, type PublishedEntry, type Received } from "../.
 import type { Clock } from "../../../ports/clock.js";
 import type { MetaWrite, Storage, StorageError } from "../../../ports/storage.js";
 import { PROTOCOL_VERSION } from "../../../wire/protocol.js";
-import { EARLIER_PROTOCOL_KEYS } from "./release-0.6.js";
+import { EARLIER_PROTOCOL_KEYS } from "./release-0.7.js";
 import { addressKey, factPrefix, factProblem, protocolKey, YES } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 

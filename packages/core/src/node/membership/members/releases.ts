@@ -11,7 +11,6 @@ import type { Ring } from "../../../ring/ring.js";
 import { OLDEST_PROTOCOL } from "../../../wire/protocol.js";
 import { FactStore } from "../facts/fact-store.js";
 import { addressKey, allProtocol3Key, allProtocolKey, protocolKey, sharedExpiryKey, YES } from "../facts/facts.js";
-import { knowsRelease06 } from "../facts/release-0.6.js";
 import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */
@@ -32,7 +31,6 @@ interface Upgraded {
 export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
   #sharedFromMs: number | undefined;
-  #of06: { readonly ring: Ring; readonly isIncluded: boolean } | undefined;
   /**
    * A cache for `timeOfRelease02`, the period in which this cluster ran release 0.2. Every read needs that period,
    * because versions that 0.2 has written are merged differently. It is stored with the two inputs from which it was
@@ -49,15 +47,6 @@ export class Releases {
   ) {
     facts.watch(allProtocol3Key, () => (this.#upgrades = undefined));
     facts.watch(sharedExpiryKey, () => (this.#sharedFromMs = undefined));
-    for (const protocol of [6, 7]) facts.watch(protocolKey(protocol), () => (this.#of06 = undefined));
-  }
-
-  /** Whether a member is known to run release 0.6. */
-  get includes06(): boolean {
-    const { ring } = this.memberTable;
-    if (this.#of06?.ring !== ring || this.#of06.isIncluded)
-      this.#of06 = { ring, isIncluded: knowsRelease06(this.facts.gossip, ring.members) };
-    return this.#of06.isIncluded;
   }
 
   /**

@@ -1,21 +1,18 @@
 /** Recognizes the nodes and clients whose release is too old to work with this one (I931, I932, decision 47). */
 import type { Primitives } from "../../../base/primitives.js";
 import type { OriginSnapshot } from "../../../gossip/messages.js";
-import type { GossipState } from "../../../gossip/state.js";
 import type { PartitionAssignment } from "../../../ring/assignment.js";
 import type { Hello, Join } from "../../../wire/messages.js";
 import { OLDEST_PROTOCOL, PROTOCOL_VERSION, tooOld } from "../../../wire/protocol.js";
 import { storedFacts, storedOrigins } from "../facts/fact-store.js";
 import { addressKey, allProtocolKey, decodeAddressFact, protocolKey, type AddressFact } from "../facts/facts.js";
-import { isOfRelease06 } from "../facts/release-0.6.js";
 
 /**
  * Returns the reason for refusing the connection of a member or a client that is too old. A joining node is refused
  * only when it asks to join (`oldJoinerRefusal`), because that refusal makes it exit, and this one would make it retry.
  */
-export function oldPeerRefusal(gossip: Pick<GossipState, "get">, hello: Hello): string | undefined {
-  const { role, name, protocol = PROTOCOL_VERSION } = hello;
-  if (role === "joiner" || protocol >= OLDEST_PROTOCOL || isOfRelease06(gossip, hello)) return undefined;
+export function oldPeerRefusal({ role, name, protocol = PROTOCOL_VERSION }: Hello): string | undefined {
+  if (role === "joiner" || protocol >= OLDEST_PROTOCOL) return undefined;
   return tooOld(role, role === "client" ? "this client" : `the member ${name}`);
 }
 

@@ -144,7 +144,7 @@ function show(exchange: Exchange, target: Target): void {
   const keys = keysOf(exchange, timeoutOf(exchange, query));
   work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => {
     const kind = shown.story.versions.some(({ deleted }) => !deleted) ? readKinds.value : readKinds.nothing;
-    const context = namedContext(api, shown.context, kind);
+    const context = namedContext(shown.context, kind);
     return {
       ...documents.conflictDocument(api.primitives, withTable(keys, name), { ...shown, context }),
       mayConfigure: exchange.caller.may("configure", name.bucket),
@@ -168,7 +168,7 @@ function decide(exchange: Exchange, target: Target): void {
     const resolved = await (isDocument && readName !== undefined
       ? exchange.api.saves.run(keys, name, decision, { readName, caller: exchange.caller.name })
       : resolve(keys, name, decision));
-    const next = isDocument ? namedContext(exchange.api, resolved.context, readKinds.value) : resolved.context;
+    const next = isDocument ? namedContext(resolved.context, readKinds.value) : resolved.context;
     return documents.resolvedDocument({ ...resolved, context: next });
   });
 }

@@ -151,5 +151,5 @@ export function problemOfWrite({ headers, quorum }: Write, failure: Problem): Pr
 function namedWrite(api: RestContext, { value, context, document }: PutCommand, done: PutDone): PutDone {
   const isUnstored = document?.action === "put" && Buffer.compare(done.context, context) === 0;
   const kind = value === undefined ? readKinds.nothing : isUnstored ? readKinds.unstored : readKinds.value;
-  return { ...done, context: namedContext(api, done.context, kind), after: done.after && namedRead(api, done.after) };
+  return { ...done, context: namedContext(done.context, kind), after: done.after && namedRead(api, done.after) };
 }

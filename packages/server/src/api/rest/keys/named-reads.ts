@@ -1,7 +1,7 @@
 /**
  * Puts a random *read name* before the causal context of a document that the API returns, and removes it when the
  * context comes back. If the PUT that is based on that read has no idempotency key, the name serves as one, so that a
- * resend applies only once (decision 109). No name is added while a member may run release 0.6, which would reject it.
+ * resend applies only once (decision 109).
  */
 import {
   contextText,
@@ -17,21 +17,11 @@ import type { RestContext } from "../exchange.js";
 const NAME_BYTES = (READ_NAME_CHARS * 3) / 4;
 
 /**
- * A new read name: a random prefix for the context that a document's read returns. The client sends it back with its
- * write, which lets the node recognize a resend. It is empty while some member may run release 0.6, because that write
- * could go to such a member, which would reject a context with a prefix.
- */
-export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
-  return node.hasRelease06() ? "" : newReadName(kind);
-}
-
-/**
  * Puts a new random prefix before the causal context `token`. The client sends it back with its next write, so that a
- * resend of that write can be recognized. No prefix is added to an empty context, as in a strongly consistent bucket,
- * or while a member may run release 0.6.
+ * resend of that write can be recognized. No prefix is added to an empty context, as in a strongly consistent bucket.
  */
-export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
-  return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);
+export function namedContext(token: Uint8Array, kind: ReadKind): Uint8Array {
+  return token.length === 0 ? token : Buffer.concat([Buffer.from(newReadName(kind), "base64url"), token]);
 }
 
 export function kindOfRead({ primitives }: RestContext, { body }: Got): ReadKind {
@@ -40,7 +30,7 @@ export function kindOfRead({ primitives }: RestContext, { body }: Got): ReadKind
 }
 
 export function namedRead(api: RestContext, got: Got): Got {
-  return got.context.length === 0 ? got : { ...got, context: namedContext(api, got.context, kindOfRead(api, got)) };
+  return got.context.length === 0 ? got : { ...got, context: namedContext(got.context, kindOfRead(api, got)) };
 }
 
 /**

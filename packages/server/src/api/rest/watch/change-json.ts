@@ -2,12 +2,13 @@
  * The JSON data of a watch's `change` events. Watchers on a node share their `KeyChange` objects, so the JSON is cached
  * for each object, and a change is not merged and serialized again for every watcher.
  */
+import { newReadName } from "@kvorum/client/internal";
 import type { KeyChange, Primitives } from "@kvorum/core";
 import { jsonBytes } from "../../../values/json-pieces.js";
 import type { RestContext } from "../exchange.js";
 import { itemDocument } from "../keys/envelope.js";
 import { ItemMerges, type MergedItem } from "../keys/merged-reads.js";
-import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
+import { kindOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
 /**
@@ -73,7 +74,7 @@ function named(api: RestContext, { got }: KeyChange, json: Printed): ChangeJson 
   // The first match is the JSON's field `context`, and not text inside a string: only the key and the sort key come
   // before that field, and any quotes in those are escaped.
   const at = json.indexOf(CONTEXT_FIELD) + CONTEXT_FIELD.length;
-  const name = nameOfRead(api, kindOfRead(api, got));
+  const name = newReadName(kindOfRead(api, got));
   if (typeof json === "string") return json.slice(0, at) + name + json.slice(at);
   return [json.subarray(0, at), Buffer.from(name), json.subarray(at)];
 }
