@@ -36,6 +36,7 @@ const nodeOrder = [
   "indexes/",
   "transactions/",
   "watch/",
+  "feeds/",
   "links/",
   "admin/",
   "subscriptions/",
@@ -146,11 +147,25 @@ module.exports = {
       to: { pathNot: "^packages/core/src/(receipts|ports|wire|base)/" },
     },
     {
-      name: "links-import-only-versions-and-base",
+      name: "feeds-import-only-base",
+      comment: "and the encodings of fields, so that the rules of change feeds are pure",
+      severity: "error",
+      from: { path: "^packages/core/src/feeds/" },
+      to: { pathNot: "^packages/core/src/((feeds|base)/|wire/(codec-parts|fields)\\.ts$)" },
+    },
+    {
+      name: "feeds-and-subscriptions-know-no-links",
+      comment: "what links and subscriptions share belongs in feeds/",
+      severity: "error",
+      from: { path: inNode(["feeds/", "subscriptions/"]) },
+      to: { path: "^packages/core/src/(node/)?links/" },
+    },
+    {
+      name: "links-import-only-feeds-versions-and-base",
       comment: "the encodings of fields and the protocol version, so that the rules of links are pure",
       severity: "error",
       from: { path: "^packages/core/src/links/" },
-      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/(codec-parts|fields|protocol)\\.ts$)" },
+      to: { pathNot: "^packages/core/src/((links|feeds|versions|base)/|wire/(codec-parts|fields|protocol)\\.ts$)" },
     },
     {
       name: "resolution-imports-only-merging-and-base",
@@ -167,7 +182,7 @@ module.exports = {
       from: { path: "^packages/core/src/(wire|ports)/" },
       to: {
         pathNot:
-          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(cursor-codec|feed|limits)|ordering/(span|sorted-set))\\.ts$)",
+          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|feeds/(cursor-codec|feed|limits)|links/limits|ordering/(span|sorted-set))\\.ts$)",
       },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({

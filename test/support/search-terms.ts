@@ -30,7 +30,7 @@ export const SEARCH_TERMS: readonly (readonly [term: string, pages: readonly str
   ["pagination", ["guide/ordered", "guide/indexes"]],
   ["secondary index", ["guide/indexes"]],
   ["unique values", ["guide/consistency"]],
-  ["change feed", ["guide/watch"]],
+  ["change feed", ["guide/subscriptions"]],
   ["REST API", ["guide/http"]],
   ["idempotency", ["guide/quorums"]],
   ["retries", ["guide/quorums"]],

@@ -3,8 +3,8 @@
  * that, the member's data directory must be an old copy (I649).
  */
 import type { Reader, Writer } from "../base/bytes.js";
+import { bootOf, feedNumber, type Cursor } from "../feeds/feed.js";
 import { readList, writeList } from "../wire/codec-parts.js";
-import { bootOf, feedNumber, type Cursor } from "./feed.js";
 
 type Shown = Pick<Cursor, "end" | "mark">;
 

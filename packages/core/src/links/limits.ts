@@ -31,10 +31,6 @@ export const linkLimits = {
    * that it has reserved for those states.
    */
   messageBytesMax: 2 * MIB,
-  /** The most keys that a link offers to the other site in one batch. */
-  batchKeysMax: 512,
-  /** The most bytes of states in one batch that a link sends, unless the batch consists of a single larger state. */
-  batchBytesMax: MIB,
   /**
    * In each direction of a link, at most this many batches of keys may have been sent without a confirmation from the
    * other site.
@@ -44,22 +40,8 @@ export const linkLimits = {
    * In each direction of a link, at most this many bytes may have been sent without a confirmation from the other site.
    */
   windowBytesMax: 4 * MIB,
-  /**
-   * A sender stops reading the change feeds while this many keys are waiting to be sent. The links of a member divide
-   * `ofAllLinks` between them, and each gets between `least` and `most`.
-   */
-  backlogKeys: { most: 4_096, least: 256, ofAllLinks: 32_768 },
-  /**
-   * The maximum number of cursors in a site's position. A position has one cursor for each change feed, that is for
-   * each linked bucket at each member of the other site.
-   */
-  cursorsMax: 8_192,
-  /**
-   * A cursor in a change feed may list *spans*: later ranges of the feed that are already replicated. This is the
-   * maximum number of spans in all cursors of a position. Further spans are not saved, so their keys are offered again
-   * after a reconnect.
-   */
-  spansMax: 16_384,
+  /** The links of a member divide `ofAllLinks` keys among their backlogs, and each gets at least `least`. */
+  backlogKeys: { least: 256, ofAllLinks: 32_768 },
   failedKeysShown: 5,
 
   /**

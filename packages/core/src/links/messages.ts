@@ -1,5 +1,9 @@
 /** The messages between two linked sites. Both ends send and receive in the same way (design/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
+import { parseLike } from "../base/json-shape.js";
+import { plainText } from "../base/plain-text.js";
+import { cursorList, endingWithSpans } from "../feeds/cursor-codec.js";
+import { feedLimits } from "../feeds/limits.js";
 import {
   blob,
   fields,
@@ -14,12 +18,10 @@ import {
   type ValueOf,
 } from "../wire/fields.js";
 import { OLDEST_PROTOCOL, PROTOCOL_VERSION } from "../wire/protocol.js";
-import { cursorList, endingWithSpans } from "./cursor-codec.js";
 import { directoryLimits, readTold, writeTold } from "./directory.js";
 import { linkLimits } from "./limits.js";
 import { WIDE } from "./narrowing.js";
 import { EMPTY_GREETING, haltStates, type Greeting } from "./pairing.js";
-import { parseLike } from "./shapes.js";
 
 /** The name of the WebSocket subprotocol for links, on which the two sites agree when they open a connection. */
 export const LINK_PROTOCOL = "kvorum-link.1";
@@ -32,8 +34,8 @@ export function isTooOld({ revision = PROTOCOL_VERSION }: LinkMessage<"hello">):
   return revision < OLDEST_PROTOCOL;
 }
 
-const TEXT_CHARS_MAX = 500;
-const { batchKeysMax, cursorsMax, failedKeysShown } = linkLimits;
+const { batchKeysMax, cursorsMax } = feedLimits;
+const { failedKeysShown } = linkLimits;
 
 /**
  * One key in an offer. `digest` is that of its state, or 0 if the sender's members have listed different states. If
@@ -176,12 +178,4 @@ export function readLinkMessage(reader: Reader): LinkMessage {
 export function roomFor(keys: readonly Offered[]): number {
   const bytes = keys.reduce((sum, each) => sum + (each.bytes > linkLimits.stateMax.bytes ? 0 : each.bytes), 0);
   return bytes + Math.ceil(bytes / 4) + 4_096;
-}
-
-/**
- * Truncates a text from another site, and replaces its control characters, because it will be shown in terminals and
- * logs.
- */
-export function plainText(text: string, charsMax = TEXT_CHARS_MAX): string {
-  return text.slice(0, charsMax).replace(/[\p{Cc}\p{Cs}]/gu, " ");
 }

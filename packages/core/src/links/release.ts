@@ -8,8 +8,8 @@
  * again.
  */
 import type { Reader, Writer } from "../base/bytes.js";
+import { feedNumber, type Cursor, type FeedNumber } from "../feeds/feed.js";
 import { readList, writeList } from "../wire/codec-parts.js";
-import { feedNumber, type Cursor, type FeedNumber } from "./feed.js";
 
 interface Confirmed {
   readonly number: FeedNumber;

@@ -8,6 +8,7 @@ import { fail, ok, type Outcome } from "../base/failure.js";
 import { firstItemOf, isItem, SLASH } from "../base/key-id.js";
 import type { Link } from "../ports/network.js";
 import type { Certified, Remote } from "../wire/handshake.js";
+import { NO_LINK } from "../wire/link-messages.js";
 import {
   descriptors,
   type Envelope,
@@ -36,7 +37,9 @@ import { serveBucketChange, serveClient, serveItems } from "./client-service.js"
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
-import type { MemberCalls } from "./links/member-calls.js";
+import type { MemberCalls } from "./feeds/member-calls.js";
+import type { OwnCopies } from "./feeds/own-copies.js";
+import type { LinkRequest } from "./links/site-feeds.js";
 import type { AssignmentTable } from "./membership/placement/assignment-table.js";
 import type { Buckets } from "./membership/buckets/buckets.js";
 import type { Fence } from "./membership/placement/fence.js";
@@ -102,7 +105,8 @@ export interface DispatcherOptions {
   readonly watches: Pick<Watches, "hearDue">;
   readonly subscriptions: Subscriptions;
   readonly streams: Streams;
-  readonly memberCalls: MemberCalls;
+  readonly memberCalls: MemberCalls<LinkRequest>;
+  readonly ownCopies: OwnCopies;
   readonly reapService: ReapService;
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
@@ -280,9 +284,12 @@ export class Dispatcher {
       case "result":
         return this.#options.registers.handle(message, link.hello.name, deadlineMs, answer);
       case "link-feed":
-      case "link-copies":
-      case "link-store":
         return this.#options.memberCalls.handle(message, link.hello.name, answer);
+      case "link-copies":
+      case "link-store": {
+        const { ownCopies, memberCalls } = this.#options;
+        return (message.link === NO_LINK.link ? ownCopies : memberCalls).handle(message, link.hello.name, answer);
+      }
       case "append":
         return this.#options.streams.handle(message, answer);
       case "cut":

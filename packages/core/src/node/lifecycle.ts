@@ -13,6 +13,7 @@ import type { AdvertisedAddresses } from "./api/settings.js";
 import type { NodeParts } from "./compose/parts.js";
 import type { RangeParts } from "./compose/ranges.js";
 import type { WatchParts } from "./compose/watch.js";
+import type { FeedParts } from "./feeds/compose.js";
 import type { LinkingParts } from "./links/compose.js";
 import { Namesake } from "./membership/members/namesake.js";
 import { oldPeerRefusal } from "./membership/members/too-old.js";
@@ -44,6 +45,7 @@ interface Services {
   readonly watch: WatchParts;
   readonly ranges: RangeParts;
   readonly admin: AdminParts;
+  readonly feeds: FeedParts;
   readonly linking: LinkingParts;
   readonly subscriptions: Subscriptions;
 }
@@ -72,7 +74,7 @@ export class Lifecycle {
 
   start(addresses: AdvertisedAddresses): void {
     const parts = this.#parts;
-    const { admin, linking, ranges, subscriptions } = this.#services;
+    const { admin, feeds, linking, ranges, subscriptions } = this.#services;
     const { environment, membership, jobs } = parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
@@ -101,6 +103,7 @@ export class Lifecycle {
     admin.start();
     parts.handoff.start();
     parts.repair.start();
+    feeds.start();
     linking.start();
     subscriptions.start();
     parts.upkeep.start();

@@ -49,6 +49,7 @@ import type { Dispatcher } from "./dispatch.js";
 import type { CopyNotes } from "../replication/copy-notes.js";
 import type { Hints } from "./handoff/hints.js";
 import { Lifecycle } from "./lifecycle.js";
+import { composeFeeds } from "./feeds/compose.js";
 import { composeLinks, type LinkingParts } from "./links/compose.js";
 import type { Membership } from "./membership/membership.js";
 import type { States } from "./replica/states.js";
@@ -119,9 +120,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     parts.tombstones.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { via: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
+    const feeds = composeFeeds(parts, { node: this, tags: options.tags });
     this.#linking = composeLinks(parts, {
       node: this,
-      tags: options.tags,
+      feeds,
       mark: options.start,
       onQuorum: (make, reply) => this.#admin.onQuorum(make, reply),
       adopt: (link, greeting, reply) => linkAdmin.adopt(link, greeting, reply),
@@ -130,9 +132,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.links = this.#linking.links;
     this.linkAdmin = linkAdmin;
     this.subscriptions = composeSubscriptions(parts, {
-      ownFeed: this.#linking.ownFeed,
-      majorities: this.#linking.majorities,
-      canServe: this.#linking.canServe,
+      ownFeed: feeds.ownFeed,
+      majorities: feeds.majorities,
+      canServe: feeds.canServe,
       progress: parts.tombstones.progress,
       coordinator: requests.coordinator,
       keyReader: this.#watch.keyReader,
@@ -148,6 +150,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       watch: this.#watch,
       ranges: this.#rangeParts,
       admin: this.#admin,
+      feeds,
       linking: this.#linking,
       subscriptions: this.subscriptions,
     });
@@ -156,6 +159,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       {
         ...served,
         ...this.#linking,
+        ownCopies: feeds.ownCopies,
         shares: this.shares,
         watches: this.#watch.watches,
         subscriptions: this.subscriptions,

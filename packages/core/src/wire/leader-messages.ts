@@ -1,8 +1,8 @@
 /** The requests of a subscription's leader to the members, and those for a subscription's status (decision 114). */
 import { readBallot, writeBallot } from "../consensus/ballot.js";
-import { cursorList, endingWithSpans } from "../links/cursor-codec.js";
-import { feedNumber } from "../links/feed.js";
-import { linkLimits } from "../links/limits.js";
+import { cursorList, endingWithSpans } from "../feeds/cursor-codec.js";
+import { feedNumber } from "../feeds/feed.js";
+import { feedLimits } from "../feeds/limits.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, list, oneOf, optional, string, u32, u48, u64, uvarint, type ValueOf } from "./fields.js";
 import { feedPage } from "./link-messages.js";
@@ -78,7 +78,7 @@ export const leaderMessages = declared({
         graceMs: uvarint,
       }),
     ),
-    check: ({ limit }) => (limit > linkLimits.batchKeysMax ? `${limit} entries at once` : undefined),
+    check: ({ limit }) => (limit > feedLimits.batchKeysMax ? `${limit} entries at once` : undefined),
   }),
   led: reply({
     number: 185,

@@ -3,17 +3,18 @@
  * members of its own cluster, to read their change feeds, to read their copies of keys, and to store states from the
  * other site.
  */
-import { feedCursor, feedNumber } from "../links/feed.js";
+import { feedCursor, feedNumber } from "../feeds/feed.js";
+import { feedLimits } from "../feeds/limits.js";
 import { linkLimits } from "../links/limits.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, list, oneOf, string, u32, u48, u64, uvarint, type ValueOf } from "./fields.js";
 import { replicaStatuses } from "./shared/statuses.js";
 
-const { batchKeysMax, bucketsMax } = linkLimits;
+const { batchKeysMax } = feedLimits;
+const { bucketsMax } = linkLimits;
 
 /** The fields with which every request on behalf of a link begins. */
 const ofLink = {
-  /** Empty in the requests for copies that a subscription makes. */
   link: string,
   /**
    * A hash of the link's pairing (which two clusters it connects), and of its buckets' kinds and conflict modes. A
@@ -22,6 +23,8 @@ const ofLink = {
   shape: u64,
 };
 export type OfLink = Pick<AskFeed, keyof typeof ofLink>;
+/** In place of those fields, in a request for copies that no link has made. */
+export const NO_LINK: OfLink = { link: "", shape: 0n };
 
 export const feedPage = fields({
   entries: list(fields({ number: feedNumber, id: blob, digest: u64, bytes: u32 }), batchKeysMax),

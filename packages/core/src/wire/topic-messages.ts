@@ -1,5 +1,5 @@
 /**
- * Messages for watches. The node to which a watching client is connected subscribes, at each member, to the changes of
+ * Messages for watches. The node to which a watching client is connected *registers*, at each member, for the changes of
  * the watched keys (decision 98).
  */
 import { declared, reply, request } from "./descriptor.js";
@@ -13,12 +13,12 @@ import { notice } from "./watch-messages.js";
 export const TOPICS_MAX = 4_096;
 
 /**
- * A topic to add to a subscription. A topic is a number that stands for a watched key or prefix (node/watch/topics.ts).
+ * A topic to add to a registration. A topic is a number that stands for a watched key or prefix (node/watch/topics.ts).
  */
 const topicWish = fields({
   topic: u48,
   /**
-   * A member numbers its notices that a key has changed. If this is set, the subscriber also asks for past notices
+   * A member numbers its notices that a key has changed. If this is set, the registrant also asks for past notices
    * about the key or prefix that it is adding: those with a number above `after`, up to `upTo`.
    */
   earlier: optional(fields({ after: uvarint, upTo: uvarint })),
@@ -27,12 +27,12 @@ export type TopicWish = ValueOf<typeof topicWish>;
 
 const topicReach = fields({
   /**
-   * A member numbers its change notifications. The request has subscribed to a further key or prefix. With this
-   * response, the subscriber has every notification for that key or prefix whose number is above this one.
+   * A member numbers its change notifications. The request has registered a further key or prefix. With this
+   * response, the registrant has every notification for that key or prefix whose number is above this one.
    */
   from: uvarint,
   /**
-   * A response to a subscription may include past change notifications for a newly watched key or prefix: those
+   * A response to a registration may include past change notifications for a newly watched key or prefix: those
    * numbered above `from`. This is true if the member has dropped all older ones, so that asking for more is useless.
    */
   isFloor: flag,
@@ -47,12 +47,12 @@ export const topicMessages = declared({
     ...fields({
       bucket: string,
       /**
-       * `begin` replaces any subscription that the sender has, `continue` updates it, and `end` cancels it. `end` needs
+       * `begin` replaces any registration that the sender has, `continue` updates it, and `end` cancels it. `end` needs
        * no response.
        */
       step: oneOf(["begin", "continue", "end"]),
       /**
-       * `ownBoot` counts the starts of the subscribing node, and `turn` increases with each of its requests. Together
+       * `ownBoot` counts the starts of the registrant, and `turn` increases with each of its requests. Together
        * they order its requests, so that the receiving member can ignore one that arrives after a newer one.
        */
       ownBoot: uvarint,
@@ -66,8 +66,8 @@ export const topicMessages = declared({
       after: uvarint,
       waitMs: uvarint,
       /**
-       * `removed` and `added` are the topics to unsubscribe from and to subscribe to. A topic is a number that stands
-       * for a watched key or prefix. The subscriber repeats both lists in each request until it gets a response. The
+       * `removed` and `added` are the topics to unregister and to register. A topic is a number that stands
+       * for a watched key or prefix. The registrant repeats both lists in each request until it gets a response. The
        * member applies `removed` first.
        */
       removed: list(u48, TOPICS_MAX),
@@ -82,20 +82,20 @@ export const topicMessages = declared({
       boot: uvarint,
       deletedAt: uvarint,
       /**
-       * A member numbers its change notifications. With this response, the subscriber has all notifications for its
+       * A member numbers its change notifications. With this response, the registrant has all notifications for its
        * watched keys and prefixes up to and including this number. For a key or prefix that the request has just added,
        * it has only those above the number in `reached`.
        */
       upTo: uvarint,
       notices: list(notice),
       /**
-       * One entry for each watched key or prefix that the request added to the subscription, in the same order. The
-       * member numbers its change notifications, and the entry gives the number above which the subscriber now has all
+       * One entry for each watched key or prefix that the request added to the registration, in the same order. The
+       * member numbers its change notifications, and the entry gives the number above which the registrant now has all
        * notifications for that key or prefix.
        */
       reached: list(topicReach, TOPICS_MAX),
       /**
-       * What the subscriber should do next.
+       * What the registrant should do next.
        * - `more`: ask again at once, because the member has further notices.
        * - `ask`: send a request that waits for the next change (a long poll).
        * - `rest`: send nothing, because the member will announce the next change with `changes-due`.
@@ -107,14 +107,14 @@ export const topicMessages = declared({
   unsubscribed: reply({
     number: 176,
     size: "small",
-    // Why the member has ended or refused the subscription to its changed keys. `lost`: it does not know the
-    // subscription, or has dropped notices of changes that the subscriber still needed. `full`: it has no memory for
+    // Why the member has ended or refused the registration of its changed keys. `lost`: it does not know the
+    // registration, or has dropped notices of changes that the registrant still needed. `full`: it has no memory for
     // the requested keys and prefixes.
     ...fields({ why: oneOf(["lost", "full"]) }),
   }),
   /**
-   * Tells an idle subscriber that the member has new change notices for it. It has no response. The member repeats it
-   * until the subscriber's next `subscribe` request arrives.
+   * Tells an idle registrant that the member has new change notices for it. It has no response. The member repeats it
+   * until the registrant's next `subscribe` request arrives.
    */
   "changes-due": request({
     number: 177,

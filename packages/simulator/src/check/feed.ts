@@ -1,5 +1,5 @@
 /**
- * The feed of a watcher (I425, I426). Each write that began after its last `ready` or `reset`, and that a majority has
+ * The events of a watcher (I425, I426). Each write that began after its last `ready` or `reset`, and that a majority has
  * acknowledged, was followed by a change of its key. And the last change of each key is what a read shows at the end.
  */
 import { limits, live, type GetCommand, type Got } from "@kvorum/core";

@@ -1,4 +1,4 @@
-/** Scenarios of watchers that are away while members fail, and of the subscriptions that their nodes have at the members. */
+/** Scenarios of watchers that are away while members fail, and of the registrations that their nodes have at the members. */
 import { judgeFeed } from "../check/feed.js";
 import { Watcher } from "../workload/watcher.js";
 import { allHealers } from "../world/healers.js";
@@ -31,7 +31,7 @@ function demandChange(scene: Scene, watcher: Watcher, node: string): void {
 function loseNews(scene: Scene, kind: "changes-due" | "subscribed"): void {
   const node = outsider(scene);
   const watcher = readyWatcher(scene, node, "k");
-  // By then the node knows that all members understand subscriptions.
+  // By then the node knows that all members understand registrations.
   scene.world.run(3_000);
   const held = scene.hold({ to: node, kind });
   scene.put(node, "k", { quorum: "all" });
@@ -112,7 +112,7 @@ export const watch: readonly Scenario[] = [
     },
   },
   {
-    name: "a watcher moves to a node that has subscribed to its key only after the write that it missed",
+    name: "a watcher moves to a node that has registered its key only after the write that it missed",
     play: (scene) => {
       const watcher = absentWatcher(scene, "carts", "k");
       const other = readyWatcher(scene, "n2", "other");
@@ -124,7 +124,7 @@ export const watch: readonly Scenario[] = [
     },
   },
   {
-    name: "a watcher returns after its node has given up its key, and kept the subscription to another",
+    name: "a watcher returns after its node has given up its key, and kept the registration of another",
     play: (scene) => {
       const watcher = absentWatcher(scene, "carts", "k");
       const other = readyWatcher(scene, "n1", "other");
@@ -146,7 +146,7 @@ export const watch: readonly Scenario[] = [
     play: (scene) => loseNews(scene, "subscribed"),
   },
   {
-    name: "a watcher's node subscribes again at owners that restart while its key is quiet",
+    name: "a watcher's node registers again at owners that restart while its key is quiet",
     shape: { nodes: 4 },
     play: (scene) => {
       const node = outsider(scene);
@@ -160,13 +160,13 @@ export const watch: readonly Scenario[] = [
     },
   },
   {
-    name: "the end of a watcher's subscription arrives after the next one has begun",
+    name: "the end of a watcher's registration arrives after the next one has begun",
     shape: { nodes: 4 },
     play: (scene) => {
       const node = outsider(scene);
       readyWatcher(scene, node, "other").leave();
       const ends = scene.hold({ from: node, kind: "subscribe" });
-      scene.until("the node has unsubscribed", () => ends.count === 3);
+      scene.until("the node has unregistered", () => ends.count === 3);
       ends.close();
       const watcher = readyWatcher(scene, node, "k");
       ends.release();

@@ -95,7 +95,7 @@ test.each([3, 9, 27])(
     meter.watchFrames = 0;
     const withWatchers = measure();
     expect(withWatchers.filter((frames, at) => frames > 1.5 * (without[at] as number))).toEqual([]);
-    // Gossip and repair could hide some frames. Subscriptions are renewed only after five minutes.
+    // Gossip and repair could hide some frames. Registrations are renewed only after five minutes.
     expect([meter.watchFrames, meter.changes]).toEqual([0, 0]);
     for (const bucket of ["available", "consistent"]) meter.put(bucket, "k", () => {});
     expect(world.until(() => meter.changes === 2 * nodes, 1_000)).toBe(true);

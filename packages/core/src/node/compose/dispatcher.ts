@@ -12,7 +12,7 @@ export function composeDispatcher(
   served: RequestParts &
     RangeParts &
     AdminParts &
-    Pick<DispatcherOptions, "functions" | "memberCalls" | "shares" | "watches" | "subscriptions">,
+    Pick<DispatcherOptions, "functions" | "memberCalls" | "ownCopies" | "shares" | "watches" | "subscriptions">,
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, membership, placements, assignments, fence, buckets, states } = parts;

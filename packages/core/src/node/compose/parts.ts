@@ -1,4 +1,5 @@
 /** Creates all parts of a node and connects them. */
+import { ArrivalRules } from "../../links/arrival.js";
 import type { Network } from "../../ports/network.js";
 import { heldBack } from "../../ports/no-network.js";
 import type { Journal } from "../../receipts/journal.js";
@@ -18,7 +19,7 @@ import type { Registers } from "../consensus/registers.js";
 import { OwnVotingRights } from "../consensus/voting-rights.js";
 import { EntryCheck } from "../expiry/entry-check.js";
 import { EntryCount } from "../expiry/entry-count.js";
-import { FeedLosses } from "../links/feed-losses.js";
+import { FeedLosses } from "../feeds/feed-losses.js";
 import { LinkFacts } from "../membership/link-facts.js";
 import { Releases } from "../membership/members/releases.js";
 import { Followers } from "../membership/followers.js";
@@ -106,6 +107,7 @@ export class NodeParts {
   readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
   readonly feedLosses: FeedLosses;
+  readonly arrivalRules: ArrivalRules;
   readonly pauses: Pauses;
   readonly catchUp: CatchUp;
   readonly attempts: LateAttempts;
@@ -434,6 +436,7 @@ export class NodeParts {
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
     });
     const hints = (this.hints = this.handoff.hints);
+    this.arrivalRules = new ArrivalRules(environment.primitives.text, environment.settings.siblingsMax);
     this.feedLosses = new FeedLosses(environment, storage, this.followers, memberTable);
     this.tombstones = composeTombstones({
       onExpired: (id) => this.upkeep.visit(id),
@@ -456,7 +459,7 @@ export class NodeParts {
       hints: hints.queue,
       found: options.notes,
       jobs: this.jobs,
-      linkFacts: this.linkFacts,
+      followers: this.followers,
       subscriptionFacts: this.subscriptionFacts,
       feedNumbers: this.feedNumbers,
       overwritten: this.overwritten,

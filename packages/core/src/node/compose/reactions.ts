@@ -7,7 +7,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Ticks } from "../boot/ticks.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCount } from "../expiry/entry-count.js";
-import type { FeedLosses } from "../links/feed-losses.js";
+import type { FeedLosses } from "../feeds/feed-losses.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { Streams } from "../streams/streams.js";
 import type { Upkeep } from "../consensus/upkeep.js";

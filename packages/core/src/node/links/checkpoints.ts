@@ -3,7 +3,8 @@
  * change feeds, and tells up to which time the two sites are in sync.
  */
 import { run, sleep, type Task } from "../../base/task.js";
-import { feedName, furthest } from "../../links/feed.js";
+import { feedName, furthest } from "../../feeds/feed.js";
+import { feedLimits } from "../../feeds/limits.js";
 import { linkLimits } from "../../links/limits.js";
 import type { LinkMessage } from "../../links/messages.js";
 import { siteText } from "../../links/pairing.js";
@@ -152,7 +153,7 @@ export class Checkpoints {
     const change = (saved: SavedPosition): SavedPosition => ({
       cursors: furthest([...saved.cursors, ...message.cursors])
         .filter(({ instance }) => !gone.has(instance))
-        .slice(-linkLimits.cursorsMax),
+        .slice(-feedLimits.cursorsMax),
       syncedAtMs: this.syncedAtMs || saved.syncedAtMs,
       savedAtMs: wallOf(environment.clock),
     });

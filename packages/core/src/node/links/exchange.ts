@@ -4,10 +4,13 @@
  */
 import { durationText } from "../../base/duration-text.js";
 import { namesOf } from "../../base/key-id.js";
-import { Backlog, isFailing, type WaitingKey } from "../../links/backlog.js";
+import { plainText } from "../../base/plain-text.js";
+import { Backlog, isFailing, type WaitingKey } from "../../feeds/backlog.js";
+import { feedLimits } from "../../feeds/limits.js";
+import { isRefusal } from "../../links/arrival.js";
 import type { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
-import { plainText, type LinkMessage, type Offered } from "../../links/messages.js";
+import { type LinkMessage, type Offered } from "../../links/messages.js";
 import type { SiteNames } from "../membership/site-names.js";
 import { unexpected } from "./channel.js";
 import { Checkpoints, type CheckpointsOptions } from "./checkpoints.js";
@@ -36,7 +39,7 @@ const NOTICED_MS = 5_000;
 const SLOW_BYTES_PER_SECOND = 125_000;
 
 export class Exchange {
-  readonly #backlog = new Backlog();
+  readonly #backlog = new Backlog({ isRefusal });
   readonly #feeds: SiteFeeds;
   readonly #sender: Sender;
   readonly #receiver: Receiver;
@@ -73,8 +76,8 @@ export class Exchange {
    * Sets this link's limit on keys waiting to be sent, as its part of a limit that all `links` of this member share.
    */
   shareAmong(links: number): void {
-    const { most, least, ofAllLinks } = linkLimits.backlogKeys;
-    this.#backlog.keysMax = Math.max(least, Math.min(most, Math.floor(ofAllLinks / links)));
+    const { least, ofAllLinks } = linkLimits.backlogKeys;
+    this.#backlog.keysMax = Math.max(least, Math.min(feedLimits.backlogKeysMax, Math.floor(ofAllLinks / links)));
   }
 
   /**

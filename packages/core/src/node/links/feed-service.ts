@@ -3,30 +3,28 @@
  * confirmed.
  */
 import { Reader, Writer } from "../../base/bytes.js";
-import { fail } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { sleep, wait, type Task } from "../../base/task.js";
+import { wait, type Task } from "../../base/task.js";
+import { bootOf } from "../../feeds/feed.js";
 import { afterShowing, hasShown, readHistory, writeHistory, type FeedHistory } from "../../links/feed-history.js";
-import { bootOf } from "../../links/feed.js";
 import { isBehind } from "../../links/release.js";
 import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
-import type { AskFeed, FeedPage, FeedSaid } from "../../wire/link-messages.js";
+import type { AskFeed, FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
+import { refusal } from "../feeds/member-calls.js";
+import type { OwnFeed } from "../feeds/own-feed.js";
 import type { SiteNames } from "../membership/site-names.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
-import type { Replica } from "../replica/replica.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { OwnFeed } from "./own-feed.js";
 import type { LinkReports } from "./reports.js";
 
 export interface FeedServiceOptions {
   readonly environment: Environment;
   readonly scope: Scope;
   readonly storage: Storage;
-  readonly replica: Replica;
   readonly feedNumbers: FeedNumbers;
   readonly ownFeed: OwnFeed;
   readonly linked: LinkedBuckets;
@@ -82,7 +80,7 @@ export class FeedService {
     // against that. The stored record is damaged, so overwrite it at once with an empty one that begins at the current
     // start. Otherwise the next start would find the damage again and begin anew, and cursors from the current start
     // could not be checked either.
-    if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
+    if (bytes === undefined && fromBoot > 0) storage.apply({ meta: this.#keep(this.#history) }, () => {});
   }
 
   handle(ask: AskFeed, answer: (message: Message) => void): void {
@@ -92,8 +90,7 @@ export class FeedService {
   }
 
   *#serve(ask: AskFeed): Task<Message> {
-    const { environment, linked, linkHolds, boot, feedNumbers, ownFeed, reports, siteNames } = this.#options;
-    const { clock } = environment;
+    const { linked, linkHolds, boot, ownFeed, reports, siteNames, mark } = this.#options;
     const link = linked.agreedOn(ask);
     const history = this.#history;
     if (link === undefined) return NOT_AGREED;
@@ -110,52 +107,23 @@ export class FeedService {
     // sites have all of each other's writes (`syncedAtMs`). If the other site relays the writes of further sites, that
     // time says nothing about those. Then report 0, and leave it to that site to remove the expired documents.
     linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
-    const askedMs = clock.monotonicMs();
-    const { end } = feedNumbers;
-    const said = yield* this.#read(ask, askedMs);
-    if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;
-    if (feedNumbers.end === end) yield* ownFeed.awaitChange(saved.map(({ bucket }) => bucket));
-    yield* sleep(clock, GATHER_MS, "further changes");
-    return yield* this.#read(ask, askedMs);
+    const polled = yield* ownFeed.poll({
+      feeds: ask.feeds.map(({ saved: { bucket }, after }) => ({ bucket, after })),
+      limit: ask.limit,
+      gatherMs: GATHER_MS,
+      meta: (end) => this.#keep(afterShowing(this.#history as FeedHistory, { end, mark })),
+    });
+    if (polled.kind !== "polled") return polled;
+    return { ...this.#said("fits"), pages: polled.pages, end: polled.end, waitedMs: polled.waitedMs };
   }
 
-  *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
-    const { environment, replica } = this.#options;
-    const { rollbacks } = replica.writer;
-    const waitedMs = Math.floor(environment.clock.monotonicMs() - askedMs);
-    const pages: FeedPage[] = [];
-    let left = limit;
-    for (const { saved, after } of feeds) {
-      // The request limits the number of feed entries for all its buckets together. Each bucket but the last may use
-      // only half of what is left of that limit, so that a busy bucket cannot starve the buckets after it.
-      const page = yield* this.#options.ownFeed.page(
-        saved.bucket,
-        after,
-        Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)),
-      );
-      if (page === undefined) return refusal("is building its order");
-      pages.push(page);
-      left -= page.entries.length;
-    }
-    const said = { ...this.#said("fits"), pages, waitedMs };
-    if (replica.writer.rollbacks !== rollbacks) return DISK_FULL;
-    if (left === limit) return said;
-
-    // Respond only when the writes that these feed entries list are on disk. Otherwise a crash could undo a listed
-    // write, and bring back the key's previous entry at a feed number that the other site's cursor has already passed
-    // (I645). It is enough to wait for the write below, which records how far the feed was served: the store completes
-    // a write only when all earlier ones are on disk too.
-    const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
-    if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
-    return said;
-  }
-
-  #keep(history: FeedHistory, done: (error: unknown) => void): void {
-    const { environment, storage } = this.#options;
-    const writer = new Writer(environment.primitives.text);
+  /** Records how far the feed was served. Returns the write that the caller must make. */
+  #keep(history: FeedHistory): MetaWrite[] {
+    const { primitives } = this.#options.environment;
+    const writer = new Writer(primitives.text);
     this.#history = history;
     writeHistory(writer, history);
-    storage.apply({ meta: [{ name: HISTORY, value: seal(environment.primitives, HISTORY, writer.view()) }] }, done);
+    return [{ name: HISTORY, value: seal(primitives, HISTORY, writer.view()) }];
   }
 
   #said(verdict: FeedSaid["verdict"]): FeedSaid {
@@ -163,11 +131,4 @@ export class FeedService {
     const steadyMs = Math.floor(environment.clock.monotonicMs() - feedNumbers.gaveUpAtMs);
     return { kind: "link-feed-said", verdict, pages: [], end: feedNumbers.end, mark, waitedMs: 0, steadyMs };
   }
-}
-
-export const DISK_FULL = refusal("can't write to its disk");
-
-/** Creates a failure response. The requester puts this member's name before `why`, as in "n2 is starting". */
-export function refusal(why: string): Message {
-  return { kind: "failed", failure: fail("overloaded", why).failure };
 }

@@ -7,7 +7,7 @@ import { ok, type Outcome } from "../../base/failure.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { waitFor, type Task } from "../../base/task.js";
-import type { Cursor } from "../../links/feed.js";
+import type { Cursor } from "../../feeds/feed.js";
 import {
   FIRST_MERGE,
   isCalling,
@@ -34,9 +34,9 @@ import type { OfLink } from "../../wire/link-messages.js";
 import type { Reply } from "../api/api.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
+import type { FeedLosses } from "../feeds/feed-losses.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import { invalid, type Channel } from "./channel.js";
-import type { FeedLosses } from "./feed-losses.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
 import { wallOf, type LinkReports } from "./reports.js";
 import type { SavedPositions } from "./saved-positions.js";

@@ -6,13 +6,13 @@
 import { hashOfToken, hexOf } from "../../access/token.js";
 import { advice } from "../../base/advice.js";
 import { ok } from "../../base/failure.js";
+import { plainText } from "../../base/plain-text.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
 import { isCalling, type SiteLink } from "../../links/link.js";
-import { plainText } from "../../links/messages.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
 import { isAbandoned } from "../../links/rivals.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";

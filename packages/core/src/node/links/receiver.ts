@@ -4,18 +4,19 @@
  */
 import { MalformedError } from "../../base/bytes.js";
 import { run, waitFor, type Task } from "../../base/task.js";
+import type { Backlog } from "../../feeds/backlog.js";
+import { feedLimits } from "../../feeds/limits.js";
 import type { ArrivalRules } from "../../links/arrival.js";
-import type { Backlog } from "../../links/backlog.js";
 import { linkLimits } from "../../links/limits.js";
 import { roomFor, type LinkMessage, type Offered } from "../../links/messages.js";
 import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
+import type { Majorities } from "../feeds/majorities.js";
 import type { Placements } from "../membership/placement/placements.js";
 import { unexpected } from "./channel.js";
 import type { Agreement } from "./handshake.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { Majorities } from "./majorities.js";
 
 export interface ReceiverOptions {
   readonly environment: Environment;
@@ -43,7 +44,7 @@ export class Receiver {
     const { link, channel } = this.agreement;
     const { batch, keys } = message;
     if (this.#batches.has(batch) || this.#batches.size >= linkLimits.batchesMax) throw unexpected(message);
-    if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * linkLimits.batchBytesMax))
+    if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * feedLimits.batchBytesMax))
       throw new MalformedError("a batch that is empty or too large");
     for (const { id } of keys) {
       const problem = linked.offerProblem(link, id);

@@ -5,13 +5,13 @@
 import { advice } from "../../base/advice.js";
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
+import { parseLike, unlessMalformed } from "../../base/json-shape.js";
 import { limits } from "../../base/limits.js";
 import { operands } from "../../base/shell.js";
 import { COPY_ANEW, isCalling, type SiteLink } from "../../links/link.js";
-import { plainText } from "../../links/messages.js";
 import type { Narrowing } from "../../links/narrowing.js";
 import { restoredHalt, type Halt } from "../../links/pairing.js";
-import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { plainText } from "../../base/plain-text.js";
 import type { Clock } from "../../ports/clock.js";
 import { clusterIdText } from "../api/identity.js";
 import { linkStates, type LinkView } from "../api/links.js";

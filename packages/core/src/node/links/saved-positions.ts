@@ -4,16 +4,16 @@
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
+import { unlessMalformed } from "../../base/json-shape.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
-import { furthest } from "../../links/feed.js";
+import { cursorList, endingWithSpans } from "../../feeds/cursor-codec.js";
+import { furthest } from "../../feeds/feed.js";
 import type { SiteLink } from "../../links/link.js";
-import { cursorList, endingWithSpans } from "../../links/cursor-codec.js";
 import { pairingText } from "../../links/pairing.js";
-import { unlessMalformed } from "../../links/shapes.js";
 import { fields, u48, type ValueOf } from "../../wire/fields.js";
 import type { Got } from "../../wire/messages.js";
 import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";

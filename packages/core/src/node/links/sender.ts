@@ -2,20 +2,22 @@
  * The sending direction of a link's connection. It offers the keys in the backlog, and sends the states that the other
  * site wants.
  */
+import { plainText } from "../../base/plain-text.js";
 import { Signal, type Task } from "../../base/task.js";
+import { offerBytesOf, type Backlog, type WaitingKey } from "../../feeds/backlog.js";
+import { feedLimits } from "../../feeds/limits.js";
 import { sizeProblem } from "../../links/arrival.js";
-import { offerBytesOf, offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
 import type { Cuts, LargeState, Quality } from "../../links/cuts.js";
 import { encodeMessage } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
-import { plainText, roomFor, type LinkMessage } from "../../links/messages.js";
+import { roomFor, type LinkMessage, type Offered } from "../../links/messages.js";
 import { Pace } from "../../links/pace.js";
 import type { Room } from "../../links/room.js";
 import type { Environment } from "../environment.js";
+import type { KeyRead, KeyToRead, Majorities } from "../feeds/majorities.js";
+import { NO_STATE } from "../feeds/own-copies.js";
 import type { Membership } from "../membership/membership.js";
-import { NO_STATE } from "./copy-service.js";
 import type { Agreement } from "./handshake.js";
-import type { KeyRead, KeyToRead, Majorities } from "./majorities.js";
 
 export interface SenderOptions {
   readonly environment: Environment;
@@ -93,7 +95,7 @@ export class Sender {
       const bytes = keys.reduce((sum, key) => sum + offerOf(key).bytes + offerBytesOf(key), 0);
       for (const key of keys) if (key.isAsked) this.#askedBytes -= offerBytesOf(key);
       scope.start(this.#send(keys, bytes), this.onProgress);
-      this.#isSpacing = keys.length < linkLimits.batchKeysMax && bytes < batchBytes / 2;
+      this.#isSpacing = keys.length < feedLimits.batchKeysMax && bytes < batchBytes / 2;
       if (!this.#isSpacing) continue;
       scope.after(SPACING_MS, () => this.#endSpacing());
       this.#offerLarge();
@@ -171,7 +173,7 @@ export class Sender {
       if (!large) yield* channel.claim(this.options.sendingRoom, of.link, room, held);
       held.push(channel.expect("sending a batch", this.#bytes + room));
       const asked = keys.filter(({ isAsked }) => !isAsked).map((key) => this.#toRead(key));
-      const reads = yield* this.options.majorities.read(of, asked, room, this.agreement.link.terms.readOnly);
+      const reads = yield* this.options.majorities.read(asked, room, this.agreement.link.terms.readOnly, of);
       const [states, digests] = this.#statesOf(batch, keys, reads, room);
       const sentBytes = states.bodies.reduce((sum, { length }) => sum + length, 0);
       if (large) this.large = { name: large.name, bytes: large.bytes, beganMs: this.#nowMs, confirmedBytes: 0 };
@@ -299,4 +301,9 @@ export class Sender {
     this.backlog.retry(key, this.#nowMs, problem);
     if (problem !== undefined) this.agreement.channel.scope.noteFailure(`a key was not sent: ${plainText(problem)}`);
   }
+}
+
+function offerOf({ id, bytes, namings, isAsked }: WaitingKey): Offered {
+  const digest = namings[0]?.digest ?? 0n;
+  return { id, bytes: isAsked ? 0 : bytes, digest: namings.every((each) => each.digest === digest) ? digest : 0n };
 }

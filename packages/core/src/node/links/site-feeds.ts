@@ -2,48 +2,40 @@
  * Reads the change feeds of all members for one connection of a link, and tracks how far the other site has confirmed
  * them.
  */
-import { sleep, waitFor, type Task } from "../../base/task.js";
-import { FeedReading, type Backlog } from "../../links/backlog.js";
-import { feedName, further, numbersBetween, type Cursor } from "../../links/feed.js";
-import { linkLimits } from "../../links/limits.js";
+import type { Task } from "../../base/task.js";
+import { FeedReading, type Backlog } from "../../feeds/backlog.js";
+import { feedName, further, numbersBetween, type Cursor } from "../../feeds/feed.js";
+import { covers } from "../../feeds/spans.js";
 import { isReadOnlyCaller } from "../../links/link.js";
 import { rolledBack, type Halt } from "../../links/pairing.js";
-import { covers } from "../../links/spans.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
-import type { Message } from "../../wire/messages.js";
+import type { MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
+import { problemOf, type MemberCalls } from "../feeds/member-calls.js";
+import { Poller, type Response, type Source as Member } from "../feeds/poller.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { NoReply } from "../rpc/calls.js";
 import type { Agreement } from "./handshake.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import { problemOf, type MemberCalls } from "./member-calls.js";
+
+export type LinkRequest = MessageOf<"link-feed" | "link-copies" | "link-store">;
 
 export interface SiteFeedsOptions {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly buckets: Buckets;
   readonly linked: LinkedBuckets;
-  readonly memberCalls: MemberCalls;
+  readonly memberCalls: MemberCalls<LinkRequest>;
 }
 
-interface Source {
-  readonly name: string;
-  readonly instance: number;
-  /**
-   * How far the change feeds of the member `name` have been read and replicated. It has one feed for each bucket of the
-   * link.
-   */
-  readonly feeds: readonly FeedReading[];
-  isBusy: boolean;
+interface Source extends Member {
   isChecked: boolean;
   /** Why the last request to the member `name` for its change feeds failed; undefined if it succeeded. */
   problem: string | undefined;
   entriesLeft: number;
 }
 
-const RETRY_MS = 250;
 /**
  * Once a member's change feeds have been read to the end, this is the pause before it is asked for further changes.
  * Before each response with changes, that member records on disk how far it has served its feeds. That costs an fsync,
@@ -53,7 +45,7 @@ const PAUSE_MS = 25;
 const OVERTAKEN: Halt = { state: "offline", reason: "another connection has gone further" };
 
 export class SiteFeeds {
-  readonly #sources = new Map<number, Source>();
+  readonly #poller: Poller<Source>;
   readonly #saved = new Map<string, Cursor>();
   readonly #beganMs: number;
   #gaveUpAtMs = 0;
@@ -71,6 +63,14 @@ export class SiteFeeds {
     readonly backlog: Backlog,
   ) {
     this.#beganMs = options.environment.clock.monotonicMs();
+    this.#poller = new Poller<Source>(options, agreement.channel.scope, backlog, {
+      sourceOf: (member) => this.#sourceOf(member),
+      isDue: ({ isChecked }) => (this.isFlowing ? !backlog.isFull : !isChecked),
+      ask: (source, limit) => this.#ask(source, limit),
+      waitOf,
+      onPolled: () => this.onAnswer(),
+      onLeft: () => (this.#gaveUpAtMs = options.environment.clock.monotonicMs()),
+    });
     this.saved({ cursors: agreement.cursors, gone: [] });
   }
 
@@ -80,17 +80,17 @@ export class SiteFeeds {
    * of their feeds, nor behind tombstones that may have been reaped.
    */
   get isChecked(): boolean {
-    const all = [...this.#sources.values()];
+    const { all } = this.#poller;
     const checked = all.filter(({ isChecked }) => isChecked).length;
     return checked >= majority(all.length) && all.every(({ isChecked, problem }) => isChecked || problem !== undefined);
   }
 
   get problem(): string | undefined {
-    return [...this.#sources.values()].find(({ problem }) => problem !== undefined)?.problem;
+    return this.#poller.all.find(({ problem }) => problem !== undefined)?.problem;
   }
 
   get keysLeft(): number {
-    const entries = [...this.#sources.values()].reduce((sum, { entriesLeft }) => sum + entriesLeft, 0);
+    const entries = this.#poller.all.reduce((sum, { entriesLeft }) => sum + entriesLeft, 0);
     return this.backlog.size + Math.ceil(entries / this.#owners);
   }
 
@@ -104,7 +104,7 @@ export class SiteFeeds {
    * time that a member deleted a copy which had moved (I651).
    */
   get completeMs(): number {
-    const all = [...this.#sources.values()];
+    const { all } = this.#poller;
     const heard = all.filter(({ name }) => this.options.memberCalls.isUp(name));
     const counted = all.length - heard.length < this.#copies ? heard : all;
     const atMs = Math.min(...counted.flatMap(({ feeds }) => feeds.map(({ completeMs }) => completeMs)));
@@ -131,7 +131,7 @@ export class SiteFeeds {
     return {
       cursors: this.#progress().flatMap((cursor) => this.#newsOf(cursor) ?? []),
       gone: [...instances].filter((instance) => {
-        const name = this.#sources.has(instance) ? undefined : memberTable.addressOfInstance(instance)?.name;
+        const name = this.#poller.sources.has(instance) ? undefined : memberTable.addressOfInstance(instance)?.name;
         return name !== undefined && memberTable.refusalOf(name, instance) !== undefined;
       }),
     };
@@ -143,7 +143,7 @@ export class SiteFeeds {
   }
 
   #progress(): Cursor[] {
-    return this.backlog.progress([...this.#sources.values()].flatMap(({ feeds }) => feeds));
+    return this.backlog.progress(this.#poller.all.flatMap(({ feeds }) => feeds));
   }
 
   /**
@@ -169,27 +169,17 @@ export class SiteFeeds {
 
   /** Requests the next page of changes from each member that has no request outstanding. */
   poll(): void {
-    const { memberTable } = this.options.membership;
-    for (const instance of this.#sources.keys()) {
-      if (memberTable.nameOf(instance) !== undefined) continue;
-      this.#sources.delete(instance);
-      this.#gaveUpAtMs = this.options.environment.clock.monotonicMs();
-    }
-    for (const { name, instance } of memberTable.members())
-      if (!this.#sources.has(instance)) this.#sources.set(instance, this.#sourceOf(name, instance));
-    for (const source of this.#sources.values()) {
-      const isDue = this.isFlowing ? !this.backlog.isFull : !source.isChecked;
-      if (isDue && !source.isBusy) this.agreement.channel.scope.start(this.#readPage(source), this.onAnswer);
-    }
+    this.#poller.poll();
   }
 
-  #sourceOf(name: string, instance: number): Source {
+  #sourceOf(member: Omit<Member, "feeds">): Source {
+    const { instance } = member;
     const { link, pass } = this.agreement;
     const feeds = link.terms.buckets.map((bucket) => {
       const saved = this.#savedOf({ instance, bucket });
       return new FeedReading(saved.pass >= pass ? saved : { ...saved, pass, reached: 0n, count: 0, spans: undefined });
     });
-    return { name, instance, feeds, isBusy: false, isChecked: false, problem: undefined, entriesLeft: 0 };
+    return { ...member, feeds, isChecked: false, problem: undefined, entriesLeft: 0 };
   }
 
   #savedOf({ instance, bucket }: Pick<Cursor, "instance" | "bucket">): Cursor {
@@ -201,38 +191,28 @@ export class SiteFeeds {
    * Reads the next page of one member's change feeds. If they have nothing new, the member holds the request for a
    * while (a long poll), so this also waits for changes.
    */
-  *#readPage(source: Source): Task {
+  *#ask(source: Source, share: number): Task<Response | undefined> {
     const { environment, memberCalls } = this.options;
     const { channel, link, of, keepDeletesMs, otherMs } = this.agreement;
     const feeds = source.feeds.map(({ read }) => ({ saved: this.#savedOf(read), after: read.reached }));
-    const share = Math.min(linkLimits.batchKeysMax, Math.ceil(this.backlog.keysMax / this.#sources.size));
     const ask = { kind: "link-feed", ...of, feeds, limit: this.isFlowing ? share : 0, keepDeletesMs, otherMs } as const;
     const askedMs = environment.clock.monotonicMs();
-    source.isBusy = true;
-    const reply = yield* waitFor<Message | NoReply>(`changes on ${source.name}`, (done) =>
-      memberCalls.ask(source.name, ask, done),
-    );
+    const reply = yield* memberCalls.reply(source.name, ask, undefined, waitOf(source));
     if (reply.kind !== "link-feed-said") {
       source.problem = problemOf(source.name, reply);
       channel.scope.noteFailure(source.problem);
-      yield* sleep(environment.clock, RETRY_MS, `the next attempt to read the feed of ${source.name}`);
-    } else {
-      // `behind` means that the other site's cursor is before tombstones that may have been reaped here, which normally
-      // shows that it has lost data. But on an old connection, the cursor may merely be outdated: a second connection
-      // may have replicated further, and allowed that reaping. So only reconnect. The new connection gets the other
-      // site's current position, and can tell the two cases apart (I649).
-      if (reply.verdict === "behind" && environment.clock.monotonicMs() - this.#beganMs > keepDeletesMs / 2)
-        yield* channel.quit(OVERTAKEN);
-      if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
-      source.problem = undefined;
-      source.isChecked = true;
-      // While this request was running, the reading of a change feed may have been set back to an earlier cursor
-      // (`FeedReading.rewind`). The response then no longer continues from where that feed is, and is discarded.
-      if (source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after)) this.#take(source, reply, askedMs);
-      const pauseMs = reply.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS;
-      yield* sleep(environment.clock, pauseMs, `changes on ${source.name}`);
+      return undefined;
     }
-    source.isBusy = false;
+    // `behind` means that the other site's cursor is before tombstones that may have been reaped here, which normally
+    // shows that it has lost data. But on an old connection, the cursor may merely be outdated: a second connection
+    // may have replicated further, and allowed that reaping. So only reconnect. The new connection gets the other
+    // site's current position, and can tell the two cases apart (I649).
+    if (reply.verdict === "behind" && environment.clock.monotonicMs() - this.#beganMs > keepDeletesMs / 2)
+      yield* channel.quit(OVERTAKEN);
+    if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
+    source.problem = undefined;
+    source.isChecked = true;
+    return { pages: reply.pages, take: () => this.#take(source, reply, askedMs), pauseMs: PAUSE_MS };
   }
 
   /**
@@ -268,7 +248,7 @@ export class SiteFeeds {
   }
 
   get #owners(): number {
-    return Math.max(1, Math.min(this.options.environment.identity.replicas, this.#sources.size));
+    return Math.max(1, Math.min(this.options.environment.identity.replicas, this.#poller.sources.size));
   }
 
   /**
@@ -283,4 +263,8 @@ export class SiteFeeds {
     });
     return Math.min(majority(this.#owners), ...counts);
   }
+}
+
+function waitOf({ name }: Member): string {
+  return `changes on ${name}`;
 }

@@ -3,14 +3,14 @@
  * site, because the member that held the connection has stored a local copy of that site's position (I1064).
  */
 import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
-import { feedName } from "../../links/feed.js";
+import { feedName } from "../../feeds/feed.js";
 import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
 import type { Environment } from "../environment.js";
+import type { OwnFeed, Tally } from "../feeds/own-feed.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { OwnFeed, Tally } from "./own-feed.js";
 import type { LinkReports } from "./reports.js";
 import type { SavedPositions } from "./saved-positions.js";
 

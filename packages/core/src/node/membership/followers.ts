@@ -5,8 +5,8 @@ import { fullNameOf, type SubscriptionFacts } from "./subscription-facts.js";
 export interface Follower {
   /** Unique among all followers that the cluster has ever had. */
   readonly id: string;
-  /** For messages, such as "the link eu". */
-  readonly title: string;
+  readonly kind: "link" | "subscription";
+  readonly name: string;
   readonly buckets: readonly string[];
 }
 
@@ -29,10 +29,11 @@ export class Followers {
     const links = bucket === undefined ? this.links.all() : this.links.of(bucket);
     const subscriptions = bucket === undefined ? this.subscriptions.live() : this.subscriptions.of(bucket);
     return [
-      ...links.map(({ id, terms }) => ({ id, title: `the link ${terms.name}`, buckets: terms.buckets })),
+      ...links.map(({ id, terms }) => ({ id, kind: "link" as const, name: terms.name, buckets: terms.buckets })),
       ...subscriptions.map((each) => ({
         id: `${fullNameOf(each)}/${each.created}`,
-        title: `the subscription ${each.name}`,
+        kind: "subscription" as const,
+        name: each.name,
         buckets: [each.bucket],
       })),
     ];

@@ -9,7 +9,7 @@ import { EXAMPLE_PARTS, isCalling, linkBucketsProblem, linkNameProblem } from ".
 import type { LinkParts, LinkTerms, SiteLink } from "../../links/link.js";
 import { isNarrow, WIDE } from "../../links/narrowing.js";
 import { successorOf } from "../../links/rivals.js";
-import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { parseLike, unlessMalformed } from "../../base/json-shape.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "./facts/fact-store.js";
 import { FACT_VERSION, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts/facts.js";

@@ -6,7 +6,7 @@
 import { Reader, Writer } from "../../base/bytes.js";
 import { directoryLimits, replaces, type Naming, type ToldInstance } from "../../links/directory.js";
 import { isCalling, linkNameProblem, type SiteLink } from "../../links/link.js";
-import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { parseLike, unlessMalformed } from "../../base/json-shape.js";
 import { mergeSettingsOf } from "../../merging/read/settings.js";
 import type { Ring } from "../../ring/ring.js";
 import { INSTANCE_MAX } from "../../versions/actor.js";

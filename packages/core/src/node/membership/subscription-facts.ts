@@ -6,7 +6,7 @@ import { Reader } from "../../base/bytes.js";
 import { ok } from "../../base/failure.js";
 import { readStamp, type Stamp } from "../../base/hlc.js";
 import { bucketProblem } from "../../base/names.js";
-import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import { parseLike, unlessMalformed } from "../../base/json-shape.js";
 import type { Reply } from "../api/api.js";
 import { subscriptionNameProblem } from "../api/subscriptions.js";
 import type { FactStore } from "./facts/fact-store.js";

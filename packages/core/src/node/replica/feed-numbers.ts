@@ -7,7 +7,7 @@ import { BucketNames, type KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { compareBallots, NO_BALLOT, writeBallot, type Ballot } from "../../consensus/ballot.js";
 import { isRegisterBody, valueIn, versionIn } from "../../consensus/register.js";
-import { firstNumberOf, numberAfter, type FeedCause, type FeedEntry, type FeedNumber } from "../../links/feed.js";
+import { firstNumberOf, numberAfter, type FeedCause, type FeedEntry, type FeedNumber } from "../../feeds/feed.js";
 import { digestOf } from "../../replication/record.js";
 import type { Environment } from "../environment.js";
 import type { Followers } from "../membership/followers.js";

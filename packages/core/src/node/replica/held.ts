@@ -1,5 +1,5 @@
 /** Types for what a replica has stored for a key, and for changes to that record. */
-import type { FeedCause } from "../../links/feed.js";
+import type { FeedCause } from "../../feeds/feed.js";
 import type { Replacing } from "../../merging/write/discards.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";

@@ -10,7 +10,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { Term } from "../../consensus/ballot.js";
 import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
-import type { FeedCause } from "../../links/feed.js";
+import type { FeedCause } from "../../feeds/feed.js";
 import type { MetaWrite, ReadOutcome, RecordKey, Scanned, StoredRecord } from "../../ports/storage.js";
 import { decodeRecord, isPlainRecord, type LifetimeMark, type LocalRecord } from "../../replication/record.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";

@@ -15,7 +15,7 @@ import type { NodeOptions } from "../compose/node-options.js";
 import { Promises } from "../consensus/promises.js";
 import { loadHints } from "../handoff/load-hints.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
-import { UNCOUNTED_LOSS } from "../links/feed-losses.js";
+import { UNCOUNTED_LOSS } from "../feeds/feed-losses.js";
 import { AssignmentTable } from "../membership/placement/assignment-table.js";
 import { wallMsOf } from "../membership/clock/cluster-clock.js";
 import { FactStore } from "../membership/facts/fact-store.js";

@@ -9,7 +9,7 @@ import type { Losses, MetaWrite, Storage, StorageError } from "../../ports/stora
 import { decodeDisowned, decodeIdentity, disownedMetaName, identityMetaName } from "../api/identity.js";
 import { encodeOwnTicks, ownTicksMetaName, witnessedRemovals } from "../boot/tick-records.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
-import { UNCOUNTED_LOSS } from "../links/feed-losses.js";
+import { UNCOUNTED_LOSS } from "../feeds/feed-losses.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";

@@ -6,15 +6,14 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister, namesOf, type KeyId } from "../../base/key-id.js";
 import { all, waitFor, type Task } from "../../base/task.js";
-import { FeedReading, type Backlog, type WaitingKey } from "../../links/backlog.js";
-import { numberAfter } from "../../links/feed.js";
-import { linkLimits } from "../../links/limits.js";
+import { FeedReading, type Backlog, type WaitingKey } from "../../feeds/backlog.js";
+import { numberAfter } from "../../feeds/feed.js";
+import { feedLimits } from "../../feeds/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { identityOf, type AskPlaces, type Place } from "../../wire/leader-messages.js";
 import type { Got } from "../../wire/messages.js";
 import type { KeyChange } from "../../wire/watch-messages.js";
-import { FOR_SUBSCRIPTION } from "../links/copy-service.js";
-import type { KeyRead, KeyToRead, Majorities } from "../links/majorities.js";
+import type { KeyRead, KeyToRead, Majorities } from "../feeds/majorities.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { Subscription } from "../membership/subscription-facts.js";
 import { versionDigest, type FeedNumbers } from "../replica/feed-numbers.js";
@@ -108,7 +107,7 @@ export class ChangeReader {
 
   /** Asks the keys' owners, and the members that `others` names for a key, where their feeds list them. */
   *#locate(keys: AskPlaces["keys"], others: (at: number) => string[] = () => []): Task<Located[]> {
-    const { placements, ask } = this.options;
+    const { placements, calls } = this.options;
     const { bucket, name, pass } = this.subscription;
     const byMember = new Map<string, number[]>();
     const located = keys.map(({ id }, at): Located => {
@@ -126,7 +125,7 @@ export class ChangeReader {
       pass,
       keys: own.flatMap((at) => keys[at] ?? []),
     });
-    const replies = yield* all(asked.map(([member, own]) => ask(member, request(own), PLACES_MS)));
+    const replies = yield* all(asked.map(([member, own]) => calls.reply(member, request(own), PLACES_MS)));
     for (const [index, [member, own]] of asked.entries()) {
       const reply = replies[index];
       if (reply?.kind !== "feed-places-said" || reply.places.length !== own.length) continue;
@@ -176,14 +175,14 @@ export class ChangeReader {
       const digests = new Set([...listed.places.values()].map(({ digest }) => digest));
       return { id: listed.key.id, named, expected: digests.size === 1 && named[0] ? named[0].digest : 0n };
     });
-    const reads = yield* majorities.read(FOR_SUBSCRIPTION, asked, 2 * linkLimits.batchBytesMax, true);
+    const reads = yield* majorities.read(asked, 2 * feedLimits.batchBytesMax, true);
     // A state was left out if it has changed since its place was told, or if it is large.
-    let room = linkLimits.batchBytesMax;
+    let room = feedLimits.batchBytesMax;
     for (const [at, read] of reads.entries()) {
       if (!("bytes" in read) || room <= 0) continue;
       const again = [{ ...(asked[at] as KeyToRead), expected: 0n }];
       room -= read.bytes;
-      reads[at] = (yield* majorities.read(FOR_SUBSCRIPTION, again, 2 * read.bytes, true))[0] as KeyRead;
+      reads[at] = (yield* majorities.read(again, 2 * read.bytes, true))[0] as KeyRead;
     }
     return keys.flatMap((listed, at) => this.#stateChange(listed, reads[at] as KeyRead));
   }

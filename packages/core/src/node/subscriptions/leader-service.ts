@@ -5,30 +5,24 @@
  * A leader works only while a majority of the members accepts it, so two leaders never hand out the same key (I1789).
  */
 import { wait, type Task } from "../../base/task.js";
-import { further } from "../../links/feed.js";
-import type { Storage } from "../../ports/storage.js";
+import { further } from "../../feeds/feed.js";
 import type { Lead, Led } from "../../wire/leader-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import { DISK_FULL, refusal } from "../links/feed-service.js";
-import type { OwnFeed } from "../links/own-feed.js";
+import { DISK_FULL, refusal } from "../feeds/member-calls.js";
+import type { OwnFeed } from "../feeds/own-feed.js";
 import {
   fullNameOf,
   type Subscription,
   type SubscriptionFacts,
   type SubscriptionName,
 } from "../membership/subscription-facts.js";
-import type { FeedNumbers } from "../replica/feed-numbers.js";
-import type { Replica } from "../replica/replica.js";
 import type { SubscriptionProgress } from "../tombstones/subscription-progress.js";
 
 export interface LeaderServiceOptions {
   readonly environment: Environment;
-  readonly storage: Storage;
-  readonly replica: Replica;
   readonly subscriptionFacts: SubscriptionFacts;
   readonly progress: SubscriptionProgress;
-  readonly feedNumbers: FeedNumbers;
   readonly ownFeed: OwnFeed;
   /** A random number that this member drew when its process started. */
   readonly mark: number;
@@ -109,17 +103,7 @@ export class LeaderService {
   }
 
   *#read({ bucket, after, limit }: Lead, led: Led): Task<Message> {
-    const { storage, replica, feedNumbers, ownFeed } = this.options;
-    const { rollbacks } = replica.writer;
-    const { end } = feedNumbers;
-    let page = yield* ownFeed.page(bucket, after, limit);
-    if (page?.entries.length === 0) {
-      if (feedNumbers.end === end) yield* ownFeed.awaitChange([bucket]);
-      page = yield* ownFeed.page(bucket, after, limit);
-    }
-    // The listed writes must be on disk. Otherwise a crash could bring back a key's earlier entry, at a number that the
-    // cursor has passed (I645).
-    const error = page?.entries.length ? yield* wait((done) => storage.apply({}, done)) : undefined;
-    return error === undefined && replica.writer.rollbacks === rollbacks ? { ...led, page } : led;
+    const polled = yield* this.options.ownFeed.poll({ feeds: [{ bucket, after }], limit });
+    return polled.kind === "polled" ? { ...led, page: polled.pages[0] } : led;
   }
 }

@@ -7,14 +7,13 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { plainText } from "../../base/plain-text.js";
 import type { Scope } from "../../base/scope.js";
 import { first, IDLE, Signal, sleep, wait, type Task } from "../../base/task.js";
-import { Backlog, isFailing, type WaitingKey } from "../../links/backlog.js";
-import { linkLimits } from "../../links/limits.js";
-import { plainText } from "../../links/messages.js";
+import { Backlog, isFailing, type WaitingKey } from "../../feeds/backlog.js";
+import { feedLimits } from "../../feeds/limits.js";
 import type { Hangup } from "../../ports/hangup.js";
-import type { Failures } from "../../wire/leader-messages.js";
-import type { Message } from "../../wire/messages.js";
+import type { Failures, Lead } from "../../wire/leader-messages.js";
 import type { SubscriptionSaid, WorkOnSubscription } from "../../wire/subscription-messages.js";
 import type { AdminQuorum } from "../admin/admin-quorum.js";
 import { subscriptionLimits } from "../api/subscriptions.js";
@@ -28,7 +27,7 @@ export interface LeaderOptions extends ChangeReaderOptions, PassParts {
   readonly subscriptionFacts: SubscriptionFacts;
   readonly quorum: AdminQuorum;
   /** Sends a request to a member, which may be this one, without waiting for the response. */
-  readonly tell: (member: string, message: Message) => void;
+  readonly tell: (member: string, request: Lead) => void;
 }
 
 /** A worker's request, with its tickets decoded and checked. */
@@ -138,8 +137,7 @@ export class Leader {
       }
       const failures = this.#failures();
       this.#backlog.keysMax =
-        linkLimits.backlogKeys.most +
-        Math.min(failures.count, subscriptionLimits.failingMax - linkLimits.backlogKeys.most);
+        feedLimits.backlogKeysMax + Math.min(failures.count, subscriptionLimits.failingMax - feedLimits.backlogKeysMax);
       this.#feeds.save(failures);
     }
   }
@@ -232,7 +230,7 @@ export class Leader {
       return ok({ kind: "subscription-said", changes: [], restart });
     }
     const rule = {
-      bytes: linkLimits.batchBytesMax,
+      bytes: feedLimits.batchBytesMax,
       stateBytes: Infinity,
       askedBytes: 0,
       keys: Math.max(limit, sifted),
@@ -240,7 +238,7 @@ export class Leader {
     const keys = this.#backlog.take(this.#nowMs, rule);
     if (keys.length === 0) return undefined;
     const reads = yield* this.#reader.read(keys, limit);
-    if (reads.length === 0) this.#sifted = Math.min(2 * rule.keys, linkLimits.batchKeysMax);
+    if (reads.length === 0) this.#sifted = Math.min(2 * rule.keys, feedLimits.batchKeysMax);
     if (reads.length > 0 && this.#isLeading() && this.#loss() === undefined) {
       const changes = reads.map((read) => ({ ...read.change, ticket: this.#lease(read) }));
       return ok({ kind: "subscription-said", changes });

@@ -5,29 +5,26 @@
 import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { IDLE, sleep, type Task } from "../../base/task.js";
-import { FeedReading, type Backlog, type Naming } from "../../links/backlog.js";
-import { causeOf, further, hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "../../links/feed.js";
-import { linkLimits } from "../../links/limits.js";
-import { covers } from "../../links/spans.js";
+import type { Task } from "../../base/task.js";
+import { FeedReading, type Backlog, type Naming } from "../../feeds/backlog.js";
+import { causeOf, further, hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "../../feeds/feed.js";
+import { covers } from "../../feeds/spans.js";
 import { majority } from "../../quorum/needed.js";
 import { NO_FAILURES, type Failures, type Lead, type Led } from "../../wire/leader-messages.js";
 import type { FeedPage } from "../../wire/link-messages.js";
-import type { Message } from "../../wire/messages.js";
+import type { MessageOf } from "../../wire/messages.js";
+import type { SubscriptionRequest } from "../../wire/subscription-messages.js";
 import { isWatched } from "../../wire/watch-messages.js";
-import type { Environment } from "../environment.js";
-import { FEED_WAIT_MS } from "../links/own-feed.js";
-import type { Membership } from "../membership/membership.js";
+import { FEED_WAIT_MS, type MemberCalls } from "../feeds/member-calls.js";
+import { Poller, type PollerOptions, type Response, type Source as Member } from "../feeds/poller.js";
 import type { Subscription } from "../membership/subscription-facts.js";
-import type { NoReply } from "../rpc/calls.js";
 import { ACCEPT_MS } from "./leader-service.js";
 import { isBefore } from "./places.js";
 
-export interface MemberFeedsOptions {
-  readonly environment: Environment;
-  readonly membership: Membership;
-  /** Sends a request to a member, which may be this one. */
-  readonly ask: (member: string, message: Message, timeoutMs: number) => Task<Message | NoReply>;
+export type LeaderRequest = MessageOf<"lead" | "feed-places" | "subscription-status">;
+
+export interface MemberFeedsOptions extends PollerOptions {
+  readonly calls: MemberCalls<LeaderRequest | SubscriptionRequest>;
 }
 
 /** What the leader does when the members have responded, and what it tells them. */
@@ -36,11 +33,9 @@ export interface FeedListener {
   onNews(): void;
 }
 
-interface Source {
-  readonly name: string;
-  readonly scope: Scope;
-  /** Undefined until the member has told its stored cursor. */
-  reading: FeedReading | undefined;
+interface Source extends Member {
+  /** Empty until the member has told its stored cursor. */
+  feeds: readonly FeedReading[];
   mark: number;
   since: FeedNumber | undefined;
   /** How far the workers have got in the member's feed, and how much of that the member has stored. */
@@ -59,9 +54,11 @@ interface Source {
  * another, which then does not hand out a key that a worker is about to begin.
  */
 export const HANDOVER_MS = 2_000;
-const RETRY_MS = 250;
-/** The pause after a feed's end was reached, so that a busy feed is not read one write at a time. */
-const PAUSE_MS = 15;
+/**
+ * The pause before the next request to a member. `end` applies when its feed's end was reached, `full` while the backlog
+ * has no room, and `unread` if the member could not read its feed.
+ */
+const PAUSE_MS = { end: 15, full: 50, unread: 250 };
 
 /** Whether a member has listed the key for another delivery, even if a worker has already handled its state. */
 export function isRepeat({ digest, number }: Naming): boolean {
@@ -75,32 +72,37 @@ export function asNews(entry: FeedEntry): FeedEntry {
 
 export class MemberFeeds {
   readonly run: number;
-  readonly #sources = new Map<number, Source>();
+  readonly #poller: Poller<Source>;
 
   constructor(
     readonly options: MemberFeedsOptions,
-    readonly scope: Scope,
+    scope: Scope,
     readonly subscription: Subscription,
     readonly backlog: Backlog,
     readonly listener: FeedListener,
   ) {
     this.run = Math.floor(options.environment.rng.float() * 2 ** 32);
+    this.#poller = new Poller(options, scope, backlog, {
+      sourceOf: newSource,
+      isDue: () => true,
+      ask: (source, limit) => this.#read(source, backlog.isFull ? 0 : limit),
+    });
   }
 
   /** Whether a majority of the members accepts this leader, and will for a while. */
   get isAccepted(): boolean {
     const sinceMs = this.options.environment.clock.monotonicMs() - (ACCEPT_MS - HANDOVER_MS);
-    const sources = [...this.#sources.values()];
+    const sources = this.#poller.all;
     return sources.filter(({ acceptedAtMs }) => acceptedAtMs > sinceMs).length >= majority(sources.length);
   }
 
   /** Another leader that is up, if too many members keep to such leaders for this one to get a majority. */
   get rival(): string | undefined {
     const { environment, membership } = this.options;
-    const rivals = [...this.#sources.values()].flatMap(({ other }) =>
+    const rivals = this.#poller.all.flatMap(({ other }) =>
       other !== undefined && other !== environment.self && membership.seemsAlive(other) ? other : [],
     );
-    return this.#sources.size - rivals.length < majority(this.#sources.size) ? rivals[0] : undefined;
+    return this.#poller.sources.size - rivals.length < majority(this.#poller.sources.size) ? rivals[0] : undefined;
   }
 
   isResponding(member: string): boolean {
@@ -109,8 +111,8 @@ export class MemberFeeds {
 
   /** The member that has listed a key. Undefined if it has left, or has restarted so that its feed is read again. */
   namerOf({ feed }: Naming): string | undefined {
-    const source = this.#sources.get(feed.resumed.instance);
-    return source?.reading === feed ? source.name : undefined;
+    const source = this.#poller.sources.get(feed.resumed.instance);
+    return source?.feeds[0] === feed ? source.name : undefined;
   }
 
   /** Whether a handler has finished the state that the member's feed lists under this number, or a later one. */
@@ -122,23 +124,14 @@ export class MemberFeeds {
 
   /** Begins to read the feeds of new members, and forgets those that are gone. */
   followMembers(): void {
-    const { memberTable } = this.options.membership;
-    for (const [instance, { scope }] of this.#sources) {
-      if (memberTable.nameOf(instance) !== undefined) continue;
-      scope.stop();
-      this.#sources.delete(instance);
-    }
-    const added = memberTable.members().filter(({ instance }) => !this.#sources.has(instance));
-    for (const { name, instance } of added) this.#sources.set(instance, newSource(name, this.scope.child()));
-    for (const source of added.map(({ instance }) => this.#sources.get(instance) as Source))
-      source.scope.start(this.#read(source));
+    this.#poller.poll();
   }
 
   /** Has each member store the progress in its feed, if there is any. */
   save(failures: Failures): void {
     const text = JSON.stringify(failures);
     this.#noteProgress();
-    for (const source of this.#sources.values()) {
+    for (const source of this.#poller.all) {
       const isNews = isFurther(source.done, source.saved.cursor) || source.saved.failures !== text;
       if (isNews && source.isResponding && !source.isSaving) source.scope.start(this.#save(source, failures, text));
     }
@@ -147,16 +140,16 @@ export class MemberFeeds {
   /** The last requests of this leader. The members accept another one after `graceMs`. */
   resignations(failures: Failures, graceMs: number): [member: string, Lead][] {
     this.#noteProgress();
-    return [...this.#sources.values()].map((source) => [
+    return this.#poller.all.map((source) => [
       source.name,
       { ...this.#request(source, "resign"), cursors: source.done ? [source.done] : [], failures, graceMs },
     ]);
   }
 
   #noteProgress(): void {
-    const sources = [...this.#sources.values()].filter(({ reading }) => reading !== undefined);
+    const sources = this.#poller.all.filter(({ feeds }) => feeds.length > 0);
     this.backlog.dropKnown();
-    const cursors = this.backlog.progress(sources.map(({ reading }) => reading as FeedReading));
+    const cursors = this.backlog.progress(sources.flatMap(({ feeds }) => feeds));
     for (const [at, source] of sources.entries()) source.done = further(source.done as Cursor, cursors[at] as Cursor);
   }
 
@@ -172,30 +165,28 @@ export class MemberFeeds {
     if (led?.mark === mark) source.saved = { cursor, failures: text };
   }
 
-  *#read(source: Source): Task {
-    const { clock } = this.options.environment;
-    for (;;) {
-      const { reading } = source;
-      const after = reading?.read.reached ?? 0n;
-      const share = Math.ceil(linkLimits.backlogKeys.most / this.#sources.size);
-      const limit = this.backlog.isFull ? 0 : Math.min(linkLimits.batchKeysMax, share);
-      const led = yield* this.#ask(source, { ...this.#request(source, "read"), after, limit });
-      const [stored] = led?.cursors ?? [];
-      source.isResponding = led !== undefined;
-      if (led !== undefined && stored !== undefined) this.#resume(source, led, stored);
-      // The reading may have gone back meanwhile, and the page then no longer continues it.
-      else if (led?.page !== undefined && reading?.read.reached === after) this.#take(source, reading, led.page);
-      this.listener.onNews();
-      const pauseMs = stored !== undefined || led?.page?.hasMore === true ? 0 : led?.page ? PAUSE_MS : RETRY_MS;
-      yield* sleep(clock, limit === 0 && led !== undefined ? RETRY_MS / 5 : pauseMs, IDLE);
-    }
+  *#read(source: Source, limit: number): Task<Response | undefined> {
+    const [reading] = source.feeds;
+    const led = yield* this.#ask(source, {
+      ...this.#request(source, "read"),
+      after: reading?.read.reached ?? 0n,
+      limit,
+    });
+    const [stored] = led?.cursors ?? [];
+    const page = led?.page;
+    source.isResponding = led !== undefined;
+    if (reading !== undefined && page !== undefined)
+      return { pages: [page], take: () => this.#take(source, reading, page), pauseMs: PAUSE_MS.end };
+    if (led !== undefined && stored !== undefined) this.#resume(source, led, stored);
+    this.listener.onNews();
+    return led && { pages: [], pauseMs: limit === 0 ? PAUSE_MS.full : stored === undefined ? PAUSE_MS.unread : 0 };
   }
 
   /** Returns the member's response if it accepts this leader. */
   *#ask(source: Source, request: Lead): Task<Led | undefined> {
-    const { environment, ask } = this.options;
+    const { environment, calls } = this.options;
     const sentAtMs = environment.clock.monotonicMs();
-    const reply = yield* ask(source.name, request, FEED_WAIT_MS + limits.requestTimeoutMs / 2);
+    const reply = yield* calls.reply(source.name, request, FEED_WAIT_MS + limits.requestTimeoutMs / 2);
     source.other = reply.kind === "led" ? reply.other : undefined;
     if (reply.kind !== "led" || reply.other !== undefined) return undefined;
     source.acceptedAtMs = Math.max(source.acceptedAtMs, sentAtMs);
@@ -210,7 +201,7 @@ export class MemberFeeds {
   }
 
   #resume(source: Source, { mark, since }: Led, stored: Cursor): void {
-    source.reading = new FeedReading(stored);
+    source.feeds = [new FeedReading(stored)];
     source.mark = mark;
     source.since = since;
     source.done = stored;
@@ -221,7 +212,6 @@ export class MemberFeeds {
   #take(source: Source, reading: FeedReading, page: FeedPage): void {
     const { primitives } = this.options.environment;
     const last = page.entries.at(-1)?.number;
-    if (last === undefined) return;
     const entries = page.entries
       .filter(
         ({ id, number }) => !this.#isLeftOut(source, number) && isWatched(this.subscription, namesOf(primitives, id)),
@@ -230,7 +220,8 @@ export class MemberFeeds {
         const cause = isBefore(source.since, entry.number) ? "backfill" : causeOf(entry.number);
         return cause === "expiry" || cause === "repeat" ? asNews(entry) : entry;
       });
-    this.backlog.add(reading, entries, { ...reading.read, reached: last, end: last }, 0);
+    if (last !== undefined) this.backlog.add(reading, entries, { ...reading.read, reached: last, end: last }, 0);
+    this.listener.onNews();
   }
 
   #isLeftOut({ since }: Source, number: FeedNumber): boolean {
@@ -238,15 +229,14 @@ export class MemberFeeds {
   }
 
   #sourceOf(member: string): Source | undefined {
-    return this.#sources.get(this.options.membership.memberTable.instanceOf(member) ?? 0);
+    return this.#poller.sources.get(this.options.membership.memberTable.instanceOf(member) ?? 0);
   }
 }
 
-function newSource(name: string, scope: Scope): Source {
+function newSource(member: Omit<Member, "feeds">): Source {
   return {
-    name,
-    scope,
-    reading: undefined,
+    ...member,
+    feeds: [],
     mark: 0,
     since: undefined,
     done: undefined,

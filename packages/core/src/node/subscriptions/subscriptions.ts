@@ -4,25 +4,25 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
 import type { Hangup } from "../../ports/hangup.js";
-import type { Message, MessageOf } from "../../wire/messages.js";
+import type { Message } from "../../wire/messages.js";
 import type { SubscriptionRequest, SubscriptionSaid } from "../../wire/subscription-messages.js";
 import type { Reply } from "../api/api.js";
 import type { SubscriptionApi, SubscriptionView } from "../api/subscriptions.js";
+import { MemberCalls, refusal, type MemberCallsOptions } from "../feeds/member-calls.js";
 import type { Jobs } from "../jobs.js";
-import { refusal } from "../links/feed-service.js";
 import type { CatchUp } from "../membership/catch-up.js";
-import type { NoReply } from "../rpc/calls.js";
 import { serve } from "../rpc/serve.js";
 import { FeedExpiries, type ExpiriesOptions } from "./expiries.js";
 import { LeaderService, type LeaderServiceOptions } from "./leader-service.js";
+import type { LeaderRequest } from "./member-feeds.js";
 import { Places } from "./places.js";
 import { SubscriptionStatus, type StatusOptions } from "./status.js";
 import { SubscriptionUpkeep } from "./upkeep.js";
 import { WorkerRequests, type WorkerRequestsOptions } from "./worker-requests.js";
 
-type Needed = ExpiriesOptions & LeaderServiceOptions & StatusOptions & WorkerRequestsOptions;
+type Needed = ExpiriesOptions & LeaderServiceOptions & StatusOptions & WorkerRequestsOptions & MemberCallsOptions;
 
-export interface SubscriptionsOptions extends Omit<Needed, "scope" | "leaderService" | "ask" | "tell"> {
+export interface SubscriptionsOptions extends Omit<Needed, "scope" | "leaderService" | "calls" | "tell"> {
   readonly jobs: Jobs;
   readonly catchUp: Pick<CatchUp, "whenDone">;
   /** Whether this member has caught up with the others. */
@@ -31,16 +31,14 @@ export interface SubscriptionsOptions extends Omit<Needed, "scope" | "leaderServ
   readonly refusal: () => Outcome<never> | undefined;
 }
 
-export type LeaderRequest = MessageOf<"lead" | "feed-places" | "subscription-status">;
-
 const STARTING = fail("overloaded", "this node is catching up with the others; ask again, or another node");
 
-type OfLinks = "ownFeed" | "majorities" | "canServe";
+type OfFeeds = "ownFeed" | "majorities" | "canServe";
 type OfNode = "progress" | "coordinator" | "keyReader" | "quorum" | "confirmations" | "mark" | "refusal";
 
 export function composeSubscriptions(
-  parts: Omit<SubscriptionsOptions, OfLinks | OfNode>,
-  ofNode: Pick<SubscriptionsOptions, OfLinks | OfNode>,
+  parts: Omit<SubscriptionsOptions, OfFeeds | OfNode>,
+  ofNode: Pick<SubscriptionsOptions, OfFeeds | OfNode>,
 ): Subscriptions {
   return new Subscriptions({ ...parts, ...ofNode });
 }
@@ -57,12 +55,16 @@ export class Subscriptions implements SubscriptionApi {
     const leaderService = (this.#leaderService = new LeaderService(options));
     this.#places = new Places(options);
     this.#status = new SubscriptionStatus({ ...options, scope, leaderService });
+    // A worker's request is only ever forwarded to another member.
+    const calls: Needed["calls"] = new MemberCalls(options, (request, from, answer) =>
+      this.handle(request as LeaderRequest, from, answer),
+    );
     this.#workers = new WorkerRequests({
       ...options,
       scope,
       leaderService,
-      ask: (member, message, timeoutMs) => this.#ask(member, message, timeoutMs),
-      tell: (member, message) => void scope.start(this.#ask(member, message, limits.requestTimeoutMs)),
+      calls,
+      tell: (member, request) => void scope.start(calls.reply(member, request, limits.requestTimeoutMs)),
     });
   }
 
@@ -115,15 +117,5 @@ export class Subscriptions implements SubscriptionApi {
 
   get #canServe(): boolean {
     return this.options.progress.isLoaded && this.options.canServe();
-  }
-
-  #ask(member: string, message: Message, timeoutMs: number): Task<Message | NoReply> {
-    const { environment, peers, membership } = this.options;
-    const own = (answer: (reply: Message) => void): void => this.handle(message as LeaderRequest, member, answer);
-    return waitFor(undefined, (done) => {
-      if (member !== environment.self && membership.seemsOf(member) === "down") return done({ kind: "unsent" });
-      const untilMs = environment.clock.monotonicMs() + timeoutMs;
-      return peers.gather([member], message, untilMs, own, (replies) => done(replies.get(member) as Message | NoReply));
-    });
   }
 }

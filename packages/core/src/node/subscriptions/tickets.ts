@@ -4,7 +4,7 @@
  */
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { Reader, Writer, type TextCodec } from "../../base/bytes.js";
-import { unlessMalformed } from "../../links/shapes.js";
+import { unlessMalformed } from "../../base/json-shape.js";
 import { blob, fields, u32, u64, uvarint, type ValueOf } from "../../wire/fields.js";
 
 const ticket = fields({

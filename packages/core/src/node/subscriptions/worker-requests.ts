@@ -62,7 +62,7 @@ export class WorkerRequests {
   }
 
   *serve(request: SubscriptionRequest, hangup: Hangup | undefined): Task<Said> {
-    const { environment, ask } = this.options;
+    const { environment, calls } = this.options;
     const problem = bucketProblem(request.bucket) ?? subscriptionNameProblem(request.name);
     if (problem !== undefined) return fail("bad-parameter", problem);
     const leader = this.#leaderOf(request);
@@ -72,7 +72,11 @@ export class WorkerRequests {
     }
     if (request.hops >= HOPS_MAX) return NO_LEADER;
     const waitMs = "waitMs" in request ? Math.min(request.waitMs, limits.watchWaitMs) : 0;
-    const reply = yield* ask(leader, { ...request, hops: request.hops + 1 }, waitMs + limits.requestTimeoutMs * 0.8);
+    const reply = yield* calls.reply(
+      leader,
+      { ...request, hops: request.hops + 1 },
+      waitMs + limits.requestTimeoutMs * 0.8,
+    );
     if (reply.kind === "failed") return { ok: false, failure: reply.failure };
     return reply.kind === "subscription-said" ? ok(reply) : NO_LEADER;
   }

@@ -1,7 +1,8 @@
 /** Creates the parts of a node that remove tombstones and deleted buckets, and starts their jobs. */
 import type { Jobs } from "../jobs.js";
-import type { LinkFacts } from "../membership/link-facts.js";
+import type { Followers } from "../membership/followers.js";
 import { BucketSweeper, type BucketSweeperOptions } from "./bucket-sweeper.js";
+import { Holds } from "./holds.js";
 import { LinkHolds } from "./link-holds.js";
 import { NoteReview, type NoteReviewOptions } from "./note-review.js";
 import { Notes, type NotesOptions } from "./notes.js";
@@ -21,10 +22,10 @@ type Needed = ReaperOptions &
 
 export interface TombstonesOptions extends Omit<
   Needed,
-  "notes" | "linkHolds" | "progress" | "time" | "service" | "quiescence"
+  "notes" | "linkHolds" | "holds" | "time" | "service" | "quiescence"
 > {
   readonly jobs: Jobs;
-  readonly linkFacts: LinkFacts;
+  readonly followers: Followers;
 }
 
 export interface Tombstones {
@@ -43,10 +44,11 @@ export function composeTombstones(options: TombstonesOptions): Tombstones {
   const { environment, jobs, storage, membership } = options;
   const { primitives, clock, log } = environment;
   const notes = new Notes(options, jobs.scope("notes on copies"));
-  const linkHolds = new LinkHolds(environment, storage, options.linkFacts);
+  const linkHolds = new LinkHolds(environment, storage, options.followers.links);
   const time = new ReapTime({ primitives, clock, storage, log, wasTold: () => membership.wasTimeTold });
   const progress = new SubscriptionProgress(options);
-  const parts = { ...options, notes, linkHolds, progress, time };
+  const holds = new Holds(options.followers, linkHolds, progress);
+  const parts = { ...options, notes, linkHolds, holds, time };
   const quiescenceService = new QuiescenceService(parts, jobs.scope("tombstone removal"));
   const quiescence = new Quiescence({ ...parts, service: quiescenceService });
   const review = new NoteReview({ ...parts, quiescence });

@@ -26,9 +26,9 @@ import type { Budget } from "../rpc/budget.js";
 import { spend } from "../rpc/waits.js";
 import { emptiableUntilMs } from "./emptying.js";
 import { HeldRecords } from "./held-records.js";
+import type { Holds } from "./holds.js";
 import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
-import type { SubscriptionProgress } from "./subscription-progress.js";
 
 export interface FoundDead {
   /** By partition, the tombstones and expired records that may be removed now, as far as this node can tell. */
@@ -61,7 +61,7 @@ export interface DueRecordsOptions {
   readonly budget: Budget;
   readonly time: ReapTime;
   readonly linkHolds: LinkHolds;
-  readonly progress: SubscriptionProgress;
+  readonly holds: Holds;
   readonly entryCheck: EntryCheck;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called for each register whose value has expired. Such a register must be deleted before it can be reaped. */
@@ -100,7 +100,7 @@ export class DueRecords {
   constructor(options: DueRecordsOptions) {
     this.#options = options;
     this.#pacing = new Pacing(options.environment.clock, PACE);
-    this.held = new HeldRecords(options.environment, options.linkHolds, options.progress);
+    this.held = new HeldRecords(options.environment, options.holds);
   }
 
   get isInPass(): boolean {
@@ -214,7 +214,7 @@ export class DueRecords {
     found: FoundDead,
     mayEmpty: boolean,
   ): boolean {
-    const { membership, states, time, modeOf, onExpired, linkHolds, progress } = this.#options;
+    const { membership, states, time, modeOf, onExpired, linkHolds, holds } = this.#options;
     const isOfRegister = isRegister(id);
     if (isOfRegister && (expiryIn(body) ?? Infinity) <= time.nowMs) {
       onExpired(id);
@@ -225,8 +225,7 @@ export class DueRecords {
     if (isEarly && !mayEmpty) return false;
     const state = states.decode(body);
     const sinceMs = stampMs(newestStamp(state));
-    const holder =
-      reaped === true ? undefined : (linkHolds.holderOf(id, number, fromMs) ?? progress.holderOf(id, number, fromMs));
+    const holder = reaped === true ? undefined : holds.holderOf(id, number, fromMs);
     if (holder !== undefined && !mayEmpty) return this.held.note({ id, sinceMs }, holder, "read");
     const expiredByMs = isEarly || holder !== undefined ? emptiableUntilMs(this.#options, id, body) : undefined;
     if (expiredByMs === 0) return false;

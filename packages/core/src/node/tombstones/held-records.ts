@@ -9,14 +9,11 @@
  */
 import { BucketNames } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { hasPassed, type FeedNumber } from "../../links/feed.js";
-import type { SiteLink } from "../../links/link.js";
 import { idInDue } from "../../ordering/due-entries.js";
 import type { Environment } from "../environment.js";
-import type { Subscription, SubscriptionFacts } from "../membership/subscription-facts.js";
-import type { Horizon, LinkHolds } from "./link-holds.js";
+import type { Holder, Holds, Standing } from "./holds.js";
+import type { Horizon } from "./link-holds.js";
 import { reasons, type Waiting } from "./reap-report.js";
-import type { SubscriptionProgress } from "./subscription-progress.js";
 
 /**
  * For how many milliseconds the reaper skips a followed bucket for each of its tombstones that could not be removed yet.
@@ -30,10 +27,7 @@ const REST_MS = { entry: 5, read: 100 };
  * Looking again soon would find the same tombstones, so this also says for how long the reaper skips the bucket.
  */
 interface Visit {
-  readonly links: readonly SiteLink[];
-  readonly subscriptions: readonly Subscription[];
-  /** The end of this member's change feed when the visit began. */
-  readonly end: FeedNumber;
+  readonly standing: Standing;
   /** Undefined if the bucket has no link. */
   readonly horizon: Horizon | undefined;
   /**
@@ -54,8 +48,7 @@ export class HeldRecords {
 
   constructor(
     readonly environment: Environment,
-    readonly holds: LinkHolds,
-    readonly progress: SubscriptionProgress,
+    readonly holds: Holds,
   ) {
     this.#names = new BucketNames(environment.primitives);
   }
@@ -76,23 +69,11 @@ export class HeldRecords {
   beginPass(isOverAll: boolean): void {
     const { clock, settings } = this.environment;
     for (const [bucket, visit] of this.#visits) {
-      const { links, subscriptions, atMs, restMs } = visit;
-      const isOver = isOverAll && (this.#hasMoved(bucket, visit) || clock.monotonicMs() >= atMs + restMs);
-      const isSame = links === this.holds.links.of(bucket) && subscriptions === this.#subscriptions.of(bucket);
-      visit.isResting = restMs > settings.reapIntervalMs && !isOver && isSame;
+      const { standing, atMs, restMs } = visit;
+      const isOver = isOverAll && (standing.hasMoved() || clock.monotonicMs() >= atMs + restMs);
+      visit.isResting = restMs > settings.reapIntervalMs && !isOver && !standing.hasChanged();
       if (!visit.isResting) this.#visits.delete(bucket);
     }
-  }
-
-  /** Whether the bucket's followers have released further tombstones since the visit began. */
-  #hasMoved(bucket: string, { horizon, subscriptions, end }: Visit): boolean {
-    if (horizon !== undefined)
-      return (this.holds.horizonOf(bucket)?.writtenMs ?? 0) >= horizon.writtenMs + horizon.stepMs;
-    return subscriptions.every((each) => hasPassed(this.progress.of(each).cursor, end));
-  }
-
-  get #subscriptions(): SubscriptionFacts {
-    return this.progress.options.subscriptionFacts;
   }
 
   isResting(id: Uint8Array): boolean {
@@ -105,18 +86,20 @@ export class HeldRecords {
    * it could be reaped without links.
    */
   isHeld(entry: Uint8Array, sinceMs: number, dueMs: number): boolean {
-    if (this.holds.links.isEmpty && this.#subscriptions.isEmpty) return false;
+    if (this.holds.followers.isEmpty) return false;
     const id = idInDue(entry);
     const visit = this.#visitOf(id);
     if (visit === undefined || visit.isResting) return visit !== undefined;
-    const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
+    const horizon = visit.hasPrefixes ? this.holds.links.horizonOf(this.#names.of(id), id) : visit.horizon;
     if (horizon === undefined) return false;
     const { link, writtenMs, otherMs } = horizon;
     // A tombstone must stay until the other site has had it for the link's `keepDeletes` period. `writtenMs` is that
     // site's last reported time minus this period, so a record that was written later is too recent. That does not
     // apply to a timestamp in the future, which comes from a wrong clock and does not tell when the record was written.
     const isRecent = sinceMs > writtenMs && sinceMs <= this.environment.clock.wallMs() + limits.clockSkewMaxMs;
-    return (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, link, "entry");
+    return (
+      (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, { kind: "link", name: link.terms.name }, "entry")
+    );
   }
 
   /**
@@ -127,13 +110,13 @@ export class HeldRecords {
    * `holder` is undefined if it was another owner that objected to the removal. Each member tracks for itself which of
    * its records a follower has, so one owner may be ready before another.
    */
-  note(record: Waiting["record"], holder: SiteLink | Subscription | undefined, cost: keyof typeof REST_MS): boolean {
+  note(record: Waiting["record"], holder: Holder | undefined, cost: keyof typeof REST_MS): boolean {
     const visit = this.#visitOf(record.id);
     if (visit === undefined) return false;
     this.charge(record.id, cost);
-    const by = holder ?? visit.horizon?.link ?? (visit.subscriptions[0] as Subscription);
+    const { kind, name } = holder ?? visit.standing.likely;
     if (record.sinceMs < (visit.oldest?.record.sinceMs ?? Infinity))
-      visit.oldest = { record, why: "terms" in by ? reasons.link(by.terms.name) : reasons.subscription(by.name) };
+      visit.oldest = { record, why: reasons[kind](name) };
     return true;
   }
 
@@ -149,15 +132,12 @@ export class HeldRecords {
 
   #visitOf(id: Uint8Array): Visit | undefined {
     const bucket = this.#names.of(id);
-    const links = this.holds.links.of(bucket);
-    const subscriptions = this.#subscriptions.of(bucket);
-    if (!this.#visits.has(bucket) && links.length + subscriptions.length > 0) {
+    const standing = this.#visits.has(bucket) ? undefined : this.holds.standingOf(bucket);
+    if (standing !== undefined) {
       this.#visits.set(bucket, {
-        links,
-        subscriptions,
-        end: this.progress.options.feedNumbers.end,
-        horizon: this.holds.horizonOf(bucket),
-        hasPrefixes: links.some(({ terms }) => terms.prefix !== ""),
+        standing,
+        horizon: this.holds.links.horizonOf(bucket),
+        hasPrefixes: this.holds.followers.links.of(bucket).some(({ terms }) => terms.prefix !== ""),
         atMs: this.environment.clock.monotonicMs(),
         restMs: 0,
         isResting: false,

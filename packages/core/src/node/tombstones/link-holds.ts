@@ -5,7 +5,7 @@
 import { Reader, Writer } from "../../base/bytes.js";
 import { BucketNames, namesOf } from "../../base/key-id.js";
 import { seal, unseal } from "../../base/sealed.js";
-import type { Cursor, FeedNumber } from "../../links/feed.js";
+import type { Cursor, FeedNumber } from "../../feeds/feed.js";
 import type { SiteLink } from "../../links/link.js";
 import { pairingText } from "../../links/pairing.js";
 import { afterConfirming, NO_RELEASE, readRelease, STEPS, writeRelease, type Release } from "../../links/release.js";

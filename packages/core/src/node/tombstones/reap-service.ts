@@ -18,8 +18,8 @@ import type { Placements } from "../membership/placement/placements.js";
 import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { emptiableUntilMs, emptied, type EmptyingParts } from "./emptying.js";
+import type { Holds } from "./holds.js";
 import type { QuiescenceService } from "./quiescence-service.js";
-import type { SubscriptionProgress } from "./subscription-progress.js";
 
 type Answer = (message: Message) => void;
 
@@ -37,7 +37,7 @@ export interface ReapServiceOptions extends EmptyingParts {
   readonly placements: Placements;
   readonly replica: Replica;
   readonly quiescenceService: QuiescenceService;
-  readonly progress: SubscriptionProgress;
+  readonly holds: Holds;
 }
 
 export class ReapService {
@@ -119,9 +119,9 @@ export class ReapService {
       return isDue && expiredByMs > 0 ? { answer: "expired", record } : { answer: "unsure" };
     }
     if (record.reaped === true) return { answer: "marked", record };
-    const { states, time, linkHolds, progress } = this.#options;
+    const { states, time, holds } = this.#options;
     const dueMs = states.reapableFromMs(record.body);
-    const holder = linkHolds.holderOf(id, record.number, dueMs) ?? progress.holderOf(id, record.number, dueMs);
+    const holder = holds.holderOf(id, record.number, dueMs);
     const isDue = dueMs <= time.nowMs && holder === undefined;
     return isDue ? { answer: "same", record } : { answer: "unsure" };
   }

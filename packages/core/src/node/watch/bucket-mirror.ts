@@ -1,6 +1,6 @@
 /**
- * A local copy of all change notifications that one member has for a bucket. It is used instead of a subscription to
- * individual keys if the member speaks protocol 4 or earlier, or has no memory left for subscriptions.
+ * A local copy of all change notifications that one member has for a bucket. It is used instead of a registration of
+ * individual keys if the member has no memory left for registrations.
  */
 import type { Changed } from "../../wire/watch-messages.js";
 import { Mirror, type Exchange } from "./mirror.js";

@@ -54,7 +54,7 @@ export interface MirrorListener {
   /** Called just before these change notifications are added to the mirror's log. */
   beforeEntries(entries: readonly Heard[]): void;
   /**
-   * Called when a member has confirmed this node's subscription to a topic (a watched key or prefix), just before the
+   * Called when a member has confirmed this node's registration of a topic (a watched key or prefix), just before the
    * mirror records how far back it has that topic's notifications.
    */
   beforeReach(topic: number): void;
@@ -100,7 +100,7 @@ export abstract class Mirror {
    */
   completeAt = 0;
   /**
-   * Whether the member has refused this node's subscription to individual keys and prefixes, because it has no memory
+   * Whether the member has refused this node's registration of individual keys and prefixes, because it has no memory
    * for them. This node must then fetch its notifications for the whole bucket.
    */
   isRefused = false;

@@ -182,8 +182,8 @@ export class LogMemory {
 
   /**
    * `bytesMax` returns how much memory all logs of change notifications that use this object may take together. It is a
-   * function because the limit can change. A node has one budget for both its mirrors' logs and the subscriptions that
-   * other nodes have at it, so the mirrors get less while there are many subscriptions.
+   * function because the limit can change. A node has one budget for both its mirrors' logs and the registrations that
+   * other nodes have at it, so the mirrors get less while there are many registrations.
    */
   constructor(readonly bytesMax: () => number) {}
 

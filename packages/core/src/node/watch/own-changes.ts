@@ -2,7 +2,7 @@
  * A member's part in watches. It creates a numbered notification for each durable change to its replicas, including
  * those made by repair, and sends the notifications to the nodes that ask for them.
  *
- * A bucket counts as watched from the first request for it until some minutes after the last request or subscription. A
+ * A bucket counts as watched from the first request for it until some minutes after the last request or registration. A
  * write to any other bucket costs only one map lookup (I428).
  */
 import { fail } from "../../base/failure.js";
@@ -22,7 +22,7 @@ import type { States } from "../replica/states.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Expiries } from "./expiries.js";
 import { GATHER_MS, LogMemory, nameOf, NoticeLog, NoticePage } from "./notice-log.js";
-import { TopicSubscriptions, type Asker, type TopicSubscriptionsOptions } from "./topic-subscriptions.js";
+import { TopicRegistrations, type Asker, type TopicRegistrationsOptions } from "./topic-registrations.js";
 
 export interface OwnChangesOptions {
   readonly environment: Environment;
@@ -45,7 +45,7 @@ type Stored = (status: StoredStatus) => void;
 interface Watched {
   readonly log: NoticeLog;
   readonly expiries: Expiries;
-  readonly subscriptions: TopicSubscriptions;
+  readonly registrations: TopicRegistrations;
   /**
    * The long polls for the whole bucket that are waiting for a change. Calling a function sends the response to its
    * request.
@@ -57,7 +57,7 @@ interface Watched {
 }
 
 const LOOK_MS = 30_000;
-const SUBSCRIPTIONS_SHARE = 3 / 4;
+const REGISTRATIONS_SHARE = 3 / 4;
 
 export class OwnChanges {
   readonly #options: OwnChangesOptions;
@@ -65,12 +65,12 @@ export class OwnChanges {
   readonly #watched = new Map<string, Watched>();
   readonly memory: LogMemory;
   /**
-   * The memory budget for subscriptions, by which nodes that serve watchers ask this node for changes of certain keys.
-   * The memory that subscriptions use is taken from the budget for this node's mirrors, its copies of other members'
-   * notifications. The mirrors can spare it, because with subscriptions they hold only the notifications for watched
+   * The memory budget for registrations, by which nodes that serve watchers ask this node for changes of certain keys.
+   * The memory that registrations use is taken from the budget for this node's mirrors, its copies of other members'
+   * notifications. The mirrors can spare it, because with registrations they hold only the notifications for watched
    * keys.
    */
-  readonly room: TopicSubscriptionsOptions["room"];
+  readonly room: TopicRegistrationsOptions["room"];
   /**
    * The sequence number of this member's last change notification. All buckets share one sequence. So if a bucket's log
    * of notifications is discarded and later begun anew, it begins above every number that a watcher has from the old
@@ -84,8 +84,8 @@ export class OwnChanges {
     this.#names = new BucketNames(options.environment.primitives);
     const { watchBufferBytes, watchMirrorBytes } = options.environment.settings;
     this.memory = new LogMemory(() => watchBufferBytes);
-    const clear = (): void => this.#watched.forEach(({ subscriptions }) => subscriptions.forgetTopics());
-    this.room = { bytes: 0, bytesMax: watchMirrorBytes * SUBSCRIPTIONS_SHARE, clear };
+    const clear = (): void => this.#watched.forEach(({ registrations }) => registrations.forgetTopics());
+    this.room = { bytes: 0, bytesMax: watchMirrorBytes * REGISTRATIONS_SHARE, clear };
     options.scope.onStop(() => {
       for (const [bucket, watched] of this.#watched) {
         for (const end of [...watched.waiting]) end();
@@ -144,8 +144,8 @@ export class OwnChanges {
     // A watcher that started before they are durable could miss them. So when a node first asks for this bucket's
     // notifications, wait for an fsync before responding.
     if (question.kind === "subscribe") {
-      const subscribe = (): void => watched.subscriptions.handle(question, node, answer);
-      return question.step === "begin" ? storage.apply({}, subscribe) : subscribe();
+      const register = (): void => watched.registrations.handle(question, node, answer);
+      return question.step === "begin" ? storage.apply({}, register) : register();
     }
     if (question.boot !== this.#options.boot) return storage.apply({}, () => answer(this.#changed(watched, question)));
     if (question.waitMs === 0 || question.after < watched.log.head) return answer(this.#changed(watched, question));
@@ -166,7 +166,7 @@ export class OwnChanges {
       if (bucket !== undefined && name !== bucket) continue;
       watched.deletedAt = ++this.#number;
       watched.log.restart(watched.deletedAt);
-      watched.subscriptions.restarted();
+      watched.registrations.restarted();
       watched.expiries.restart();
       for (const end of [...watched.waiting]) end();
     }
@@ -187,7 +187,7 @@ export class OwnChanges {
   #note(watched: Watched, about: Omit<Notice, "number">): void {
     const { id, bytes, digest, version, isDeleted, expiredAtMs } = about;
     const notice = { number: ++this.#number, id, bytes, digest, version, isDeleted, expiredAtMs };
-    watched.subscriptions.noted(notice);
+    watched.registrations.noted(notice);
     watched.log.append({ notice, name: nameOf(id) });
     if (watched.waiting.size === 0 || watched.isGathering) return;
     watched.isGathering = true;
@@ -210,17 +210,17 @@ export class OwnChanges {
   #begin(bucket: string): Watched | undefined {
     if (this.#watched.size >= limits.watchedBucketsMax) return undefined;
     const { environment, peers, boot } = this.#options;
-    const log = new NoticeLog(this.memory, (notice) => subscriptions.dropped(notice));
+    const log = new NoticeLog(this.memory, (notice) => registrations.dropped(notice));
     log.restart(++this.#number);
     const expiries = this.#options.expiriesOf(bucket, (id, expiredAtMs) =>
       this.#note(watched, { id, bytes: 0, expiredAtMs }),
     );
     const tellDue = (node: string): void => void peers.tell(node, { kind: "changes-due", bucket });
-    const subscriptions = new TopicSubscriptions({ environment, boot, room: this.room, tellDue }, log);
+    const registrations = new TopicRegistrations({ environment, boot, room: this.room, tellDue }, log);
     const watched: Watched = {
       log,
       expiries,
-      subscriptions,
+      registrations,
       waiting: new Set(),
       isGathering: false,
       askedAtMs: 0,
@@ -238,17 +238,17 @@ export class OwnChanges {
     while (this.#watched.size > 0) {
       yield* sleep(clock, LOOK_MS, IDLE);
       for (const [bucket, watched] of this.#watched) {
-        if (watched.subscriptions.hasSubscribers) watched.askedAtMs = clock.monotonicMs();
-        watched.subscriptions.forgetOld();
+        if (watched.registrations.hasRegistrants) watched.askedAtMs = clock.monotonicMs();
+        watched.registrations.forgetOld();
         if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
       }
     }
     this.#isLooking = false;
   }
 
-  #end(bucket: string, { log, expiries, subscriptions }: Watched): void {
+  #end(bucket: string, { log, expiries, registrations }: Watched): void {
     this.#watched.delete(bucket);
-    subscriptions.stop();
+    registrations.stop();
     log.restart(0);
     expiries.stop();
   }

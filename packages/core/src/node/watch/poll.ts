@@ -5,7 +5,7 @@
 import { ok, type Outcome } from "../../base/failure.js";
 import type { WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
-import type { Feed, Sleeper } from "./feed.js";
+import type { WatchedBucket, Sleeper } from "./watched-bucket.js";
 import { NO_CHANGES, Watcher, type Changes, type WatchStep, type WatcherOptions } from "./watcher.js";
 
 export interface Page extends Changes {
@@ -30,7 +30,7 @@ export class Poll implements Sleeper {
 
   constructor(
     readonly options: WatcherOptions,
-    readonly feed: Feed,
+    readonly watched: WatchedBucket,
     readonly scope: WatchScope,
     readonly topic: number,
     done: Reply<Page>,
@@ -43,8 +43,8 @@ export class Poll implements Sleeper {
    * from now on. `isReset` says that it replaces a watcher that may have missed changes.
    */
   begin(isReset: boolean): void {
-    this.feed.whenFresh(() => {
-      const watcher = Watcher.atEnd(this.options, this.feed, this.scope);
+    this.watched.whenFresh(() => {
+      const watcher = Watcher.atEnd(this.options, this.watched, this.scope);
       this.end(ok({ ...NO_CHANGES, watcher, isReset }));
     });
   }
@@ -53,7 +53,7 @@ export class Poll implements Sleeper {
     this.#watcher = watcher;
     this.#cancel = this.options.environment.clock.after(waitMs, () => {
       this.#isDue = true;
-      if (this.feed.release(this)) this.wake();
+      if (this.watched.release(this)) this.wake();
     });
     this.wake();
   }
@@ -72,7 +72,7 @@ export class Poll implements Sleeper {
     const done = this.#done;
     this.#done = undefined;
     this.#cancel();
-    this.feed.release(this);
+    this.watched.release(this);
     done?.(outcome);
   }
 
@@ -82,7 +82,7 @@ export class Poll implements Sleeper {
     if (step === "reset") return void clock.after(RESET_PAUSE_MS, () => this.#done && this.begin(true));
     const { changes, cursors } = typeof step === "string" ? NO_CHANGES : step;
     if (changes.length > 0 || this.#isDue) this.end(ok({ watcher, isReset: false, changes, cursors }));
-    else if (step === "level") this.feed.sleep(this);
+    else if (step === "level") this.watched.sleep(this);
     // Continue from a timer. The step may have been synchronous, and looping through a long log would hold up other
     // requests.
     else clock.after(step === "early" ? EARLY_PAUSE_MS : 0, () => this.wake());

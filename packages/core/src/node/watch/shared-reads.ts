@@ -10,9 +10,9 @@ import type { KeyChange } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { WatchStats } from "../api/watch.js";
 import type { Environment } from "../environment.js";
-import type { Feed } from "./feed.js";
 import type { KeyRead, KeyReader } from "./key-reader.js";
 import type { Heard, Moments } from "./mirror.js";
+import type { WatchedBucket } from "./watched-bucket.js";
 
 export interface SharedRead extends Omit<KeyRead, "got"> {
   /**
@@ -63,7 +63,7 @@ export class SharedReads {
   #keptBytes = 0;
   /** For each key that is being read or is queued for a read, the requests that wait for the result. */
   readonly #wishes = new Map<string, Wish[]>();
-  readonly #queue = new Map<string, Feed>();
+  readonly #queue = new Map<string, WatchedBucket>();
   /** The keys whose recent reads have all failed, with the times of the first and the last of those failures. */
   readonly #failing = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #running = 0;
@@ -81,7 +81,7 @@ export class SharedReads {
    * read that began earlier is not used, because it may be older than what the watcher has already got from another
    * node.
    */
-  read(feed: Feed, notices: readonly Heard[], since: number, done: Reply<SharedRead>): void {
+  read(watched: WatchedBucket, notices: readonly Heard[], since: number, done: Reply<SharedRead>): void {
     const { name } = notices[0] as Heard;
     const wish = { notices, since, done };
     const kept = this.#kept.get(name);
@@ -89,7 +89,7 @@ export class SharedReads {
     const wishes = this.#wishes.get(name);
     if (wishes !== undefined) return void wishes.push(wish);
     this.#wishes.set(name, [wish]);
-    this.#queue.set(name, feed);
+    this.#queue.set(name, watched);
     this.#startReads();
   }
 
@@ -120,19 +120,19 @@ export class SharedReads {
   #startReads(): void {
     if (this.#isStarting) return;
     this.#isStarting = true;
-    for (const [name, feed] of this.#queue) {
+    for (const [name, watched] of this.#queue) {
       if (this.#running >= READS_AT_ONCE) break;
       this.#queue.delete(name);
-      this.#run(name, feed);
+      this.#run(name, watched);
     }
     this.#isStarting = false;
   }
 
-  #run(name: string, feed: Feed): void {
+  #run(name: string, watched: WatchedBucket): void {
     const { moments, reader, stats } = this.options;
     const wishes = this.#wishes.get(name) as Wish[];
     const heard = (wishes[0] as Wish).notices[0] as Heard;
-    const named = [...feed.mirrors.values()].flatMap(({ log }) => log.newestOf(name) ?? []);
+    const named = [...watched.mirrors.values()].flatMap(({ log }) => log.newestOf(name) ?? []);
     const beganAt = moments.next();
     this.#running++;
     stats.reads++;
@@ -147,7 +147,7 @@ export class SharedReads {
       if (open.length === 0) this.#wishes.delete(name);
       else {
         this.#wishes.set(name, open);
-        this.#queue.set(name, feed);
+        this.#queue.set(name, watched);
       }
       for (const { done } of ended) done(read);
       this.#startReads();

@@ -1,6 +1,6 @@
 /**
  * A local copy of just those change notifications of one member that this node's watchers need (decision 98). It
- * subscribes to their *topics*, the watched keys and prefixes, and then stays idle until the member says that one of
+ * registers their *topics*, the watched keys and prefixes, and then stays idle until the member says that one of
  * them has changed. Topics are added and removed over time, so it tracks for each one how far back its log is complete
  * (I1371).
  */
@@ -8,12 +8,12 @@ import { TOPICS_MAX, type Subscribe, type Subscribed, type TopicWish } from "../
 import type { Notice } from "../../wire/watch-messages.js";
 import type { Membership } from "../membership/membership.js";
 import { Mirror, type Exchange, type MirrorListener, type MirrorOptions } from "./mirror.js";
-import { LEASE_MS } from "./topic-subscriptions.js";
+import { LEASE_MS } from "./topic-registrations.js";
 import { TopicMap } from "./topics.js";
 
 export interface TopicMirrorOptions extends MirrorOptions {
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
-  /** Sends the member a message that ends a subscription, without waiting for a response. */
+  /** Sends the member a message that ends a registration, without waiting for a response. */
   readonly tell: (member: string, end: Subscribe) => void;
   /** Identifies this node's current run, by the number of times it has started. */
   readonly boot: number;
@@ -21,7 +21,7 @@ export interface TopicMirrorOptions extends MirrorOptions {
 
 /**
  * A placeholder for the sequence number of the member's newest change notification, which this node may not know.
- * Subscribing to a key or prefix from `NOW` means that only its future changes are wanted.
+ * Registering a key or prefix from `NOW` means that only its future changes are wanted.
  */
 const NOW = Number.MAX_SAFE_INTEGER;
 
@@ -33,7 +33,7 @@ export function endOf({ boot, moments }: TopicMirrorOptions, bucket: string): Su
 export class TopicMirror extends Mirror {
   declare readonly options: TopicMirrorOptions;
   /**
-   * For each subscribed topic (a watched key or prefix), the sequence number above which this mirror has all of the
+   * For each registered topic (a watched key or prefix), the sequence number above which this mirror has all of the
    * member's change notifications for it.
    */
   #from = new TopicMap<number>();
@@ -44,32 +44,32 @@ export class TopicMirror extends Mirror {
   readonly #exhausted = new Set<number>();
   /**
    * The topics (watched keys and prefixes) for which the mirrored member has not yet confirmed this node's
-   * subscription, or has not yet sent all past change notifications that a watcher needs. Each has the sequence number
+   * registration, or has not yet sent all past change notifications that a watcher needs. Each has the sequence number
    * above which its notifications are wanted.
    */
   readonly #wanted = new Map<number, number>();
   /**
    * The topics (watched keys and prefixes) that this node no longer needs. Every request to the mirrored member lists
-   * them for unsubscribing, until one such request gets a response. Each topic has the time at which it was given up,
+   * them for unregistering, until one such request gets a response. Each topic has the time at which it was given up,
    * on this node's logical clock (`Moments`). A response confirms only the topics that were given up before its request
    * was sent.
    */
   readonly #removed = new Map<number, number>();
-  #isSubscribed = false;
+  #isRegistered = false;
   /**
    * How often the mirrored member had started, according to gossip, when this node last asked it for change
-   * notifications. A different number means that it has restarted since, and so has forgotten the subscription.
+   * notifications. A different number means that it has restarted since, and so has forgotten the registration.
    */
   #gossipedBoot: number | undefined;
   /**
-   * When the subscription must be renewed. It is kept on both clocks, because the monotonic clock stands still while
+   * When the registration must be renewed. It is kept on both clocks, because the monotonic clock stands still while
    * the machine is suspended.
    */
   #renewAt = { monotonicMs: Infinity, wallMs: Infinity };
 
   constructor(options: TopicMirrorOptions, member: string, instance: number, listener: MirrorListener) {
     super(options, member, instance, listener);
-    this.#subscribeAnew();
+    this.#registerAnew();
   }
 
   add(topic: number): void {
@@ -77,7 +77,7 @@ export class TopicMirror extends Mirror {
   }
 
   /**
-   * Unsubscribes from a topic (a watched key or prefix) at the member. Normally no message is sent just for that. The
+   * Unregisters a topic (a watched key or prefix) at the member. Normally no message is sent just for that. The
    * member is told with the next request for notifications, which is made at the latest when one of the topic's keys
    * changes.
    */
@@ -85,7 +85,7 @@ export class TopicMirror extends Mirror {
     this.#wanted.delete(topic);
     this.#removed.set(topic, this.options.moments.next());
     if (this.#removed.size < TOPICS_MAX) return;
-    this.#subscribeAnew();
+    this.#registerAnew();
     this.askAfter(0);
   }
 
@@ -100,8 +100,8 @@ export class TopicMirror extends Mirror {
   }
 
   /**
-   * Renews an idle subscription if it is about to expire, or if the member may have restarted. A restarted member has
-   * forgotten its subscriptions and sends nothing, so the mirror must detect that itself (I1372).
+   * Renews an idle registration if it is about to expire, or if the member may have restarted. A restarted member has
+   * forgotten its registrations and sends nothing, so the mirror must detect that itself (I1372).
    */
   check(): void {
     const { environment, membership, moments } = this.options;
@@ -119,30 +119,30 @@ export class TopicMirror extends Mirror {
       this.#from.delete(topic);
       this.#exhausted.delete(topic);
     }
-    if (!this.#isSubscribed) this.#removed.clear();
+    if (!this.#isRegistered) this.#removed.clear();
     const added: TopicWish[] = [];
     for (const [topic, after] of this.#wanted) {
       if (added.length === TOPICS_MAX) break;
-      const upTo = (this.#isSubscribed ? this.#from.get(topic) : undefined) ?? NOW;
+      const upTo = (this.#isRegistered ? this.#from.get(topic) : undefined) ?? NOW;
       added.push({ topic, earlier: after === NOW ? undefined : { after, upTo } });
     }
     const hasAllTopics = added.length === this.#wanted.size;
     const question: Subscribe = {
       kind: "subscribe",
       bucket: this.listener.bucket,
-      step: this.#isSubscribed ? "continue" : "begin",
+      step: this.#isRegistered ? "continue" : "begin",
       ownBoot: this.options.boot,
       turn: askedAt,
       boot: this.boot,
       after: this.log.head,
-      waitMs: this.#isSubscribed && added.length === 0 ? waitMs : 0,
+      waitMs: this.#isRegistered && added.length === 0 ? waitMs : 0,
       removed: [...this.#removed.keys()],
       added,
     };
     const take: Exchange["take"] = (reply) => {
       if (reply.kind === "unsubscribed") {
         this.isRefused = reply.why === "full";
-        this.#subscribeAnew();
+        this.#registerAnew();
         return question.step === "begin" ? "retry" : "ask";
       }
       if (reply.kind !== "subscribed" || reply.reached.length !== added.length) return "retry";
@@ -175,7 +175,7 @@ export class TopicMirror extends Mirror {
       log.restart(upTo);
       this.#from = new TopicMap();
       this.#exhausted.clear();
-      this.#isSubscribed = true;
+      this.#isRegistered = true;
       this.boot = boot;
       this.deletedAt = deletedAt;
     }
@@ -184,10 +184,10 @@ export class TopicMirror extends Mirror {
     for (const [topic, removedAt] of this.#removed) if (removedAt < turn) this.#removed.delete(topic);
     for (const [at, { from, isFloor }] of reached.entries()) {
       const { topic } = added[at] as TopicWish;
-      // This response confirms the subscription to the topic, but this node has given the topic up since it sent the
-      // request. Its next request will tell the member to unsubscribe. So do not record the topic as subscribed. If a
+      // This response confirms the registration of the topic, but this node has given the topic up since it sent the
+      // request. Its next request will tell the member to unregister. So do not record the topic as registered. If a
       // watcher needs the topic again before then, it must stay in `#wanted`, so that the same next request also
-      // subscribes to it anew.
+      // registers it anew.
       if (this.#removed.has(topic)) continue;
       listener.beforeReach(topic);
       if (!this.#exhausted.has(topic)) this.#from.set(topic, Math.min(from, this.#from.get(topic) ?? NOW));
@@ -196,7 +196,7 @@ export class TopicMirror extends Mirror {
     }
     log.merge(entries);
     log.head = upTo;
-    // Choose a random time for the renewal, so that the subscriptions of a cluster are not all renewed at once.
+    // Choose a random time for the renewal, so that the registrations of a cluster are not all renewed at once.
     const { clock, rng } = this.options.environment;
     const restMs = LEASE_MS * (0.5 + 0.4 * rng.float());
     this.#renewAt = { monotonicMs: clock.monotonicMs() + restMs, wallMs: clock.wallMs() + restMs };
@@ -208,11 +208,11 @@ export class TopicMirror extends Mirror {
   }
 
   /**
-   * Makes the next request to the member begin a new subscription, for all keys and prefixes that are being watched.
+   * Makes the next request to the member begin a new registration, for all keys and prefixes that are being watched.
    * Until the member responds, watchers may still use the notifications that this mirror already has.
    */
-  #subscribeAnew(): void {
-    this.#isSubscribed = false;
+  #registerAnew(): void {
+    this.#isRegistered = false;
     for (const topic of this.listener.topics()) if (!this.#wanted.has(topic)) this.#wanted.set(topic, NOW);
   }
 }

@@ -10,12 +10,12 @@ import { isWatched, type KeyChange, type WatchScope } from "../../wire/watch-mes
 import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Feed } from "./feed.js";
 import type { Heard, Mirror, Moments } from "./mirror.js";
 import { keysInOrder, PageCursors, type Stretch } from "./page-order.js";
 import type { Cursor, Position, PositionTexts } from "./position.js";
 import { bytesOf, type SharedRead, type SharedReads } from "./shared-reads.js";
 import { topicOf } from "./topics.js";
+import type { WatchedBucket } from "./watched-bucket.js";
 
 export interface WatcherOptions {
   readonly environment: Environment;
@@ -70,22 +70,22 @@ export class Watcher {
 
   constructor(
     readonly options: WatcherOptions,
-    readonly feed: Feed,
+    readonly watched: WatchedBucket,
     readonly scope: WatchScope,
     readonly position: Position,
   ) {
     this.topic = topicOf(options.environment.primitives, scope);
     this.#brokenAt = this.#since = options.moments.next();
     this.#patientUntilMs = position.cursors.size === 0 ? 0 : options.environment.clock.monotonicMs() + PATIENCE_MS;
-    if (position.broken.size > 0) feed.hurry(this.#brokenAt);
+    if (position.broken.size > 0) watched.hurry(this.#brokenAt);
   }
 
   /** Creates a watcher that starts after all change notifications that this node has received so far. */
-  static atEnd(options: WatcherOptions, feed: Feed, scope: WatchScope): Watcher {
+  static atEnd(options: WatcherOptions, watched: WatchedBucket, scope: WatchScope): Watcher {
     const watcher = Math.floor(options.environment.rng.float() * 2 ** 32);
     const position: Position = { watcher, cursors: new Map(), broken: new Set(), awaited: new Set() };
-    const fresh = new Watcher(options, feed, scope, position);
-    for (const { instance, boot, log } of feed.mirrors.values()) {
+    const fresh = new Watcher(options, watched, scope, position);
+    for (const { instance, boot, log } of watched.mirrors.values()) {
       if (boot !== 0) position.cursors.set(instance, { boot, number: log.head });
     }
     return fresh;
@@ -96,7 +96,7 @@ export class Watcher {
    * when none of the skipped notifications concern this watcher's keys.
    */
   skipAhead(): void {
-    for (const mirror of this.feed.mirrors.values()) {
+    for (const mirror of this.watched.mirrors.values()) {
       const cursor = this.#cursorIn(mirror);
       if (cursor !== undefined) cursor.number = Math.max(cursor.number, mirror.log.head);
     }
@@ -111,7 +111,7 @@ export class Watcher {
   step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost()) return done(ok("reset"));
     if (this.#isEarly()) return done(ok("early"));
-    const stretches = [...this.feed.mirrors.values()].flatMap((mirror) => this.#stretchOf(mirror) ?? []);
+    const stretches = [...this.watched.mirrors.values()].flatMap((mirror) => this.#stretchOf(mirror) ?? []);
     const isAtEnd = stretches.every(({ mirror, end }) => end >= mirror.log.head);
     const keys = keysInOrder(stretches);
     if (isAtEnd && keys.length === 0) {
@@ -142,7 +142,7 @@ export class Watcher {
     const isAwaited = (mirror: Mirror): boolean =>
       (this.#cursorIn(mirror) === undefined || mirror.completeAt === 0) &&
       (mirror.member === environment.self || membership.seemsAlive(mirror.member));
-    if (environment.clock.monotonicMs() < this.#patientUntilMs && [...this.feed.mirrors.values()].some(isAwaited))
+    if (environment.clock.monotonicMs() < this.#patientUntilMs && [...this.watched.mirrors.values()].some(isAwaited))
       return true;
     this.#patientUntilMs = 0;
     return false;
@@ -168,7 +168,7 @@ export class Watcher {
     let open = keys.length + 1;
     const ended = (): void => void (--open === 0 && done(outcomes));
     for (const [at, notices] of keys.entries()) {
-      this.options.reads.read(this.feed, notices, this.#since, (outcome) => {
+      this.options.reads.read(this.watched, notices, this.#since, (outcome) => {
         outcomes[at] = outcome;
         ended();
       });
@@ -234,7 +234,7 @@ export class Watcher {
   #mayHaveLost(): boolean {
     const { membership, copiesOf } = this.options;
     const { cursors, broken, awaited } = this.position;
-    const { mirrors } = this.feed;
+    const { mirrors } = this.watched;
     for (const instance of cursors.keys()) {
       if (mirrors.has(instance)) continue;
       cursors.delete(instance);
@@ -264,7 +264,7 @@ export class Watcher {
   #break(instance: number): void {
     this.position.broken.add(instance);
     this.#brokenAt = this.options.moments.next();
-    this.feed.hurry(this.#brokenAt);
+    this.watched.hurry(this.#brokenAt);
   }
 
   /**
@@ -278,7 +278,7 @@ export class Watcher {
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>
       mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;
-    return [...this.feed.mirrors.values()].every(isHeard);
+    return [...this.watched.mirrors.values()].every(isHeard);
   }
 }
 

@@ -12,15 +12,15 @@ import type { Reply } from "../api/api.js";
 import type { WatchApi, WatchQuery, WatchStats } from "../api/watch.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
-import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";
 import { Poll, type Page } from "./poll.js";
 import { endOf } from "./topic-mirror.js";
 import { topicOf } from "./topics.js";
+import { WatchedBucket, type WatchedBucketOptions } from "./watched-bucket.js";
 import { Watcher, type WatcherOptions } from "./watcher.js";
 
-export interface WatchesOptions extends FeedOptions, WatcherOptions {
-  readonly membership: FeedOptions["membership"];
+export interface WatchesOptions extends WatchedBucketOptions, WatcherOptions {
+  readonly membership: WatchedBucketOptions["membership"];
   readonly buckets: Pick<Buckets, "kindOf">;
   readonly catchUp: Pick<CatchUp, "whenDone">;
   readonly stats: WatchStats;
@@ -30,7 +30,7 @@ export interface WatchesOptions extends FeedOptions, WatcherOptions {
 
 const LOOK_MS = 1_000;
 /**
- * How long this node keeps the state of a watch without a request from its client: the subscription to the watched key
+ * How long this node keeps the state of a watch without a request from its client: the registration of the watched key
  * or prefix, and the `Watcher` that the next request would continue.
  */
 const IDLE_MS = 20_000;
@@ -41,7 +41,7 @@ const BAD_CURSOR = fail("bad-parameter", "the position is not one that a watch g
 
 export class Watches implements WatchApi {
   readonly #options: WatchesOptions;
-  readonly #feeds = new Map<string, Feed>();
+  readonly #watched = new Map<string, WatchedBucket>();
   readonly #polls = new Set<Poll>();
   /**
    * The watchers that have been sent a page of changes and have not asked for the next one yet, oldest first. Each is
@@ -77,8 +77,8 @@ export class Watches implements WatchApi {
     const position = known?.position ?? (cursor === "" ? "none" : this.#options.texts.parse(scope, cursor));
     if (position === undefined) return reply(BAD_CURSOR);
     const topic = known?.topic ?? topicOf(this.#options.environment.primitives, scope);
-    const feed = this.#feedOf(bucket, topic);
-    const poll = new Poll(this.#options, feed, scope, topic, (outcome) => {
+    const watched = this.#watchedOf(bucket, topic);
+    const poll = new Poll(this.#options, watched, scope, topic, (outcome) => {
       this.#polls.delete(poll);
       forget?.();
       if (outcome.ok && query.waitMs > 0 && cursor !== "" && this.#isInVain(outcome.value)) return reply(CUT_OFF);
@@ -87,17 +87,17 @@ export class Watches implements WatchApi {
     const forget = hangup?.watch(() => poll.end(CLIENT_GONE));
     this.#polls.add(poll);
     if (typeof position === "string") return poll.begin(position === "foreign");
-    const watcher = known?.feed === feed ? known : new Watcher(this.#options, feed, scope, position);
+    const watcher = known?.watched === watched ? known : new Watcher(this.#options, watched, scope, position);
     poll.continue(watcher, Math.min(query.waitMs, limits.watchWaitMs));
   }
 
   /**
-   * Handles a member's message that it has new change notifications for this node's subscription to a bucket. If this
-   * node has no such subscription, it tells the member to end it. The subscription is then from before a restart of
+   * Handles a member's message that it has new change notifications for this node's registration of a bucket. If this
+   * node has no such registration, it tells the member to end it. The registration is then from before a restart of
    * this node, or the message that ended it was lost.
    */
   hearDue(bucket: string, member: string, instance: number): void {
-    if (this.#feeds.get(bucket)?.hearDue(instance) !== true) this.#options.tell(member, endOf(this.#options, bucket));
+    if (this.#watched.get(bucket)?.hearDue(instance) !== true) this.#options.tell(member, endOf(this.#options, bucket));
   }
 
   /**
@@ -107,8 +107,8 @@ export class Watches implements WatchApi {
   stop(why: Outcome<never>): void {
     this.#cancelLook?.();
     for (const poll of this.#polls) poll.end(why);
-    for (const feed of this.#feeds.values()) feed.stop();
-    this.#feeds.clear();
+    for (const watched of this.#watched.values()) watched.stop();
+    this.#watched.clear();
   }
 
   #refusal(query: WatchQuery): Outcome<never> | undefined {
@@ -118,7 +118,7 @@ export class Watches implements WatchApi {
     const problem = scopeProblem(query, query.cursor !== "" || isOrderedKind(buckets.kindOf(query.bucket)));
     if (problem !== undefined) return fail("bad-parameter", problem);
     if (this.#polls.size >= limits.watchersMax) return TOO_MANY;
-    if (this.#feeds.size >= limits.watchedBucketsMax && !this.#feeds.has(query.bucket)) return TOO_MANY_BUCKETS;
+    if (this.#watched.size >= limits.watchedBucketsMax && !this.#watched.has(query.bucket)) return TOO_MANY_BUCKETS;
     return refusal();
   }
 
@@ -153,34 +153,34 @@ export class Watches implements WatchApi {
     return { kind: "client-watched", isReset, changes, cursor, cursors };
   }
 
-  #feedOf(bucket: string, topic: number): Feed {
+  #watchedOf(bucket: string, topic: number): WatchedBucket {
     const { clock } = this.#options.environment;
-    let feed = this.#feeds.get(bucket);
-    if (feed === undefined) {
-      this.#feeds.set(bucket, (feed = new Feed(this.#options, bucket)));
-      feed.followMembers();
+    let watched = this.#watched.get(bucket);
+    if (watched === undefined) {
+      this.#watched.set(bucket, (watched = new WatchedBucket(this.#options, bucket)));
+      watched.followMembers();
     }
-    feed.use(topic, clock.monotonicMs());
+    watched.use(topic, clock.monotonicMs());
     this.#cancelLook ??= clock.after(LOOK_MS, () => this.#look());
-    return feed;
+    return watched;
   }
 
   #look(): void {
     const { environment, reads } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    for (const { feed, topic } of this.#polls) feed.use(topic, nowMs);
-    for (const [bucket, feed] of this.#feeds) {
-      feed.look(nowMs, IDLE_MS);
-      if (!feed.isUnused) continue;
-      feed.unsubscribe();
-      feed.stop();
-      this.#feeds.delete(bucket);
+    for (const { watched, topic } of this.#polls) watched.use(topic, nowMs);
+    for (const [bucket, watched] of this.#watched) {
+      watched.look(nowMs, IDLE_MS);
+      if (!watched.isUnused) continue;
+      watched.unregister();
+      watched.stop();
+      this.#watched.delete(bucket);
     }
     for (const [cursor, { watcher, atMs }] of this.#between) {
-      if (atMs <= nowMs - IDLE_MS || !this.#feeds.has(watcher.scope.bucket)) this.#between.delete(cursor);
+      if (atMs <= nowMs - IDLE_MS || !this.#watched.has(watcher.scope.bucket)) this.#between.delete(cursor);
     }
     reads.forgetOld();
-    this.#cancelLook = this.#feeds.size === 0 ? undefined : environment.clock.after(LOOK_MS, () => this.#look());
+    this.#cancelLook = this.#watched.size === 0 ? undefined : environment.clock.after(LOOK_MS, () => this.#look());
   }
 }
 

@@ -1,10 +1,10 @@
-/** One mirror and one member's subscriptions, over a network that loses, delays and repeats messages, while topics come and go. */
+/** One mirror and one member's registrations, over a network that loses, delays and repeats messages, while topics come and go. */
 import { expect, test } from "vitest";
 import { idOf } from "../../../src/base/key-id.js";
 import { Rng } from "../../../src/base/rng.js";
 import { Moments } from "../../../src/node/watch/mirror.js";
 import { LogMemory, nameOf, NoticeLog } from "../../../src/node/watch/notice-log.js";
-import { TopicSubscriptions } from "../../../src/node/watch/topic-subscriptions.js";
+import { TopicRegistrations } from "../../../src/node/watch/topic-registrations.js";
 import { TopicMirror } from "../../../src/node/watch/topic-mirror.js";
 import { TopicMap, topicOf } from "../../../src/node/watch/topics.js";
 import { count } from "../../counts.js";
@@ -37,7 +37,7 @@ function pair(rng: Rng, { lossShare = 0, memberBytes = Infinity, mirrorBytes = I
   const log = new NoticeLog(new LogMemory(() => memberBytes), (notice) => member.dropped(notice));
   const room = { bytes: 0, bytesMax: Infinity, clear() {} };
   const tellDue = (): void => send(() => mirror.hurry(moments.next()));
-  const member = new TopicSubscriptions({ environment, boot: 1, room, tellDue }, log);
+  const member = new TopicRegistrations({ environment, boot: 1, room, tellDue }, log);
   const topics = new Set<number>();
   const nothing = (): void => {};
   const ask = (_: string, question: never, done: (reply: unknown) => void): (() => void) => {

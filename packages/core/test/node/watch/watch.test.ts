@@ -264,7 +264,7 @@ describe("topics", () => {
     expect(follower.drain(100).sort()).toEqual(keys.map((key) => `${key}=v`).sort());
   });
 
-  test("I1372: a subscription is renewed while its keys are quiet, and ends when its watcher has gone", () => {
+  test("I1372: a registration is renewed while its keys are quiet, and ends when its watcher has gone", () => {
     const { cluster, put } = clusterWith({}, 2, {
       gossipIntervalMs: 5_000,
       antiEntropy: false,

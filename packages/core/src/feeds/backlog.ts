@@ -1,14 +1,11 @@
 /**
- * The keys that the sending site has read from its members' change feeds, and that the other site has not confirmed
- * yet. A key has *crossed* once the other site has stored it. Keys cross in any order, but a feed's cursor moves past a
- * page of entries only when all keys of that page and of all earlier pages have crossed (I647).
- *
- * A subscription uses the same backlog, with its workers in the place of the other site.
+ * The keys that a follower has read from the members' change feeds, and that its destination has not confirmed yet. The
+ * destination of a link is the other site, and that of a subscription is its workers. A key has *crossed* once it is
+ * confirmed. Keys cross in any order, but a feed's cursor moves past a page of entries only when all keys of that page
+ * and of all earlier pages have crossed (I647).
  */
-import { isRefusal } from "./arrival.js";
 import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "./feed.js";
-import { linkLimits } from "./limits.js";
-import type { Offered } from "./messages.js";
+import { feedLimits } from "./limits.js";
 import { without, type Span } from "./spans.js";
 
 interface Page {
@@ -19,26 +16,26 @@ interface Page {
    */
   completeMs: number;
   /**
-   * How many keys in this page of a change feed the other site has not confirmed yet. While the page's keys are being
+   * How many keys in this page of a change feed the destination has not confirmed yet. While the page's keys are being
    * added to the backlog, it is one higher, so that the page does not look finished too early.
    */
   open: number;
 }
 
-/** Tracks how far one member's change feed of one bucket has been read, and how far the other site has confirmed it. */
+/** Tracks how far one member's change feed of one bucket has been read, and how far the destination has confirmed it. */
 export class FeedReading {
   #pages: Page[] = [];
   /**
-   * A point in time up to which this change feed is replicated: the other site has confirmed every entry that the feed
+   * A point in time up to which this change feed is replicated: the destination has confirmed every entry that the feed
    * had then.
    */
   completeMs = 0;
 
-  /** The cursor in this change feed up to which the other site has confirmed that it has stored all entries. */
+  /** The cursor in this change feed up to which the destination has confirmed that it has stored all entries. */
   crossed: Cursor;
 
   /**
-   * `resumed` is the cursor in this change feed that the other site had saved when the connection began. Reading
+   * `resumed` is the cursor in this change feed that the destination had saved when the follower began. Reading
    * continues from there.
    */
   constructor(readonly resumed: Cursor) {
@@ -61,7 +58,7 @@ export class FeedReading {
     for (const each of this.#pages) {
       // A change feed is read in pages, each a batch of its entries, and the cursor passes them only in order. So a
       // page with a key that keeps failing holds up all later pages, and they would pile up in memory. To prevent that,
-      // combine neighbouring pages whose keys the other site has all confirmed.
+      // combine neighbouring pages whose keys the destination has all confirmed.
       if (each.open === 0 && left.at(-1)?.open === 0)
         each.completeMs = Math.max(each.completeMs, (left.pop() as Page).completeMs);
       left.push(each);
@@ -87,7 +84,7 @@ export class FeedReading {
 }
 
 /**
- * Says where one member's change feed has listed a key that is waiting to be sent to the other site: in which page (a
+ * Says where one member's change feed has listed a key that is waiting to be sent to the destination: in which page (a
  * batch of entries that were read together), under which feed number, and with which digest of the key's state.
  */
 export interface Naming {
@@ -110,15 +107,15 @@ export interface WaitingKey {
   failures: number;
   problem: string;
   /**
-   * Whether the key's last failure was a refusal of its state as too large or invalid, by the other site or by this
+   * Whether the key's last failure was a refusal of its state as too large or invalid, by the destination or by this
    * site's own check. Sending the same state again would then fail again.
    */
   isRefused: boolean;
   dueMs: number;
   /**
-   * Offering a key normally reserves room for its state, which is sent in the same batch if the other site lacks it. If
-   * the state does not fit into the batch, the key may still be listed, only to find out whether the other site lacks
-   * it. `isAsked` is true if the current offer lists this key in that way. `isWanted` is true once the other site has
+   * Offering a key normally reserves room for its state, which is sent in the same batch if the destination lacks it. If
+   * the state does not fit into the batch, the key may still be listed, only to find out whether the destination lacks
+   * it. `isAsked` is true if the current offer lists this key in that way. `isWanted` is true once the destination has
    * said that it lacks the state, which then goes into a later batch.
    */
   isAsked: boolean;
@@ -131,18 +128,18 @@ export interface BatchRule {
   /** A state larger than this is not put into a batch with others, but sent by itself. */
   readonly stateBytes: number;
   /**
-   * Besides the keys whose states fit into a batch, its offer may list further keys, only to ask whether the other site
+   * Besides the keys whose states fit into a batch, its offer may list further keys, only to ask whether the destination
    * lacks them. This is how many bytes those further keys may take.
    */
   readonly askedBytes: number;
-  /** The most keys in the batch, if that is fewer than a link allows. */
+  /** The most keys in the batch, if that is fewer than `batchKeysMax`. */
   readonly keys?: number;
 }
 
 /** The bytes that each key takes in a link's `offer` message in addition to its id, for its digest and size. */
 const OFFERED_BYTES = 12;
 /**
- * The backlog remembers the digests of states that the other site is known to have, in two sets, and drops the older
+ * The backlog remembers the digests of states that the destination is known to have, in two sets, and drops the older
  * set when the newer one is full. A set is full at this many digests for each key that the backlog may hold.
  */
 const REMEMBERED_DIGESTS = 4;
@@ -153,6 +150,13 @@ const RETRY_MS = { first: 100, last: 10_000 };
  */
 const REFUSED_MS_MAX = 6 * 3_600_000;
 
+export interface BacklogOptions {
+  /** If true, a key that has changed again is not taken while its earlier state is still crossing. */
+  readonly isExclusive?: boolean;
+  /** Whether a failure's text says that the state itself was refused, so that it would fail again. */
+  readonly isRefusal?: (problem: string) => boolean;
+}
+
 export class Backlog {
   readonly #waiting = new Map<string, WaitingKey>();
   readonly #crossing = new Set<WaitingKey>();
@@ -160,15 +164,16 @@ export class Backlog {
   /** The names of the keys in `#crossing`, if a key may be there only once at a time. */
   readonly #crossingNames: Set<string> | undefined;
   /**
-   * The digests of states that the other site is known to have, in a newer and an older generation. Every owner of a
+   * The digests of states that the destination is known to have, in a newer and an older generation. Every owner of a
    * key lists the same state in its feed, and this avoids offering it more than once.
    */
   #known = [new Set<bigint>(), new Set<bigint>()] as const;
-  keysMax: number = linkLimits.backlogKeys.most;
+  keysMax: number = feedLimits.backlogKeysMax;
+  readonly #isRefusal: (problem: string) => boolean;
 
-  /** With `isExclusive`, a key that has changed again is not taken while its earlier state is still crossing. */
-  constructor({ isExclusive = false } = {}) {
+  constructor({ isExclusive = false, isRefusal = () => false }: BacklogOptions = {}) {
     this.#crossingNames = isExclusive ? new Set() : undefined;
+    this.#isRefusal = isRefusal;
   }
 
   get size(): number {
@@ -184,7 +189,7 @@ export class Backlog {
   }
 
   /**
-   * Returns how far each change feed is replicated: the cursor up to which the other site has confirmed all entries,
+   * Returns how far each change feed is replicated: the cursor up to which the destination has confirmed all entries,
    * with `spans`, the ranges of feed numbers beyond that cursor which are confirmed too. Those ranges contain all
    * entries that were read, except those of keys that are still in the backlog.
    */
@@ -235,7 +240,7 @@ export class Backlog {
       if (key.isAsked && (!mayAsk || key.isWanted)) continue;
       if (key.isAsked) askedBytes += offerBytesOf(key);
       else bytes += more;
-      if (keys.push(key) === (rule.keys ?? linkLimits.batchKeysMax)) break;
+      if (keys.push(key) === (rule.keys ?? feedLimits.batchKeysMax)) break;
     }
     for (const key of keys) this.#launch(key);
     return keys;
@@ -288,14 +293,14 @@ export class Backlog {
     for (const { digest } of key.namings) this.#crossingDigests.add(digest);
   }
 
-  /** Remembers that a majority of the other site's owners have the states with these digests, or newer states. */
+  /** Remembers that a majority of the destination's replicas have the states with these digests, or newer states. */
   know(digests: readonly bigint[]): void {
     if (this.#known[0].size >= REMEMBERED_DIGESTS * this.keysMax) this.age();
     for (const digest of digests) this.#known[0].add(digest);
   }
 
   /**
-   * The backlog remembers the digests of states that the other site is known to have, in a newer and an older set. This
+   * The backlog remembers the digests of states that the destination is known to have, in a newer and an older set. This
    * forgets the older set, and starts a new one.
    */
   age(): void {
@@ -317,9 +322,7 @@ export class Backlog {
     this.#land(key);
     if (problem !== undefined) {
       key.dueMs = nowMs + Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** key.failures++);
-      // The other site, and the key's owners at this site, report why a key has failed only as a text. This is the only
-      // place that interprets that text, to tell a permanent refusal from a temporary failure.
-      key.isRefused = isRefusal(problem);
+      key.isRefused = this.#isRefusal(problem);
       if (key.isRefused) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
       key.problem = problem;
     }
@@ -343,7 +346,7 @@ export class Backlog {
       if (other === undefined) known.namings.push(naming);
       else {
         // One change feed has listed this key twice, in two pages (batches of its entries). The feed's cursor passes a
-        // page only when the other site has confirmed all keys in it. The earlier page already holds the cursor back
+        // page only when the destination has confirmed all keys in it. The earlier page already holds the cursor back
         // until this key is confirmed, so the key is counted as done in the later page.
         if (naming.number > other.number) {
           other.number = naming.number;
@@ -377,9 +380,4 @@ export function isFailing({ failures, isRefused }: WaitingKey): boolean {
 
 export function offerBytesOf({ id }: WaitingKey): number {
   return id.length + OFFERED_BYTES;
-}
-
-export function offerOf({ id, bytes, namings, isAsked }: WaitingKey): Offered {
-  const digest = namings[0]?.digest ?? 0n;
-  return { id, bytes: isAsked ? 0 : bytes, digest: namings.every((each) => each.digest === digest) ? digest : 0n };
 }

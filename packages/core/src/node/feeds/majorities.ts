@@ -1,22 +1,21 @@
 /**
- * Reads and writes a link's batches on a majority of each key's owners, so that this whole site acts like a single
- * replica towards the other site (I646). A subscription reads its changes in the same way.
+ * Reads and writes a follower's batches on a majority of each key's owners, so that this whole cluster acts like a
+ * single replica towards another site or a worker (I646).
  */
 import type { KeyId } from "../../base/key-id.js";
 import { run, waitFor, type Task } from "../../base/task.js";
-import type { Offered } from "../../links/messages.js";
 import { majority, readMajority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Placement } from "../../ring/placement.js";
-import type { OfLink, ShownCopy } from "../../wire/link-messages.js";
+import { NO_LINK, type OfLink, type ShownCopy } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { Parsed, States } from "../replica/states.js";
 import type { NoReply } from "../rpc/calls.js";
-import { NO_STATE } from "./copy-service.js";
-import { problemOf, type LinkRequest, type MemberCalls } from "./member-calls.js";
+import { problemOf, type MemberCalls } from "./member-calls.js";
+import { NO_STATE, type CopyRequest } from "./own-copies.js";
 
 export interface MajoritiesOptions {
   readonly environment: Environment;
@@ -24,7 +23,12 @@ export interface MajoritiesOptions {
   readonly buckets: Buckets;
   readonly states: States;
   readonly epochs: InFlightEpochs;
-  readonly memberCalls: MemberCalls;
+  readonly memberCalls: Pick<MemberCalls<CopyRequest>, "ask">;
+}
+
+interface Offered {
+  readonly id: Uint8Array;
+  readonly digest: bigint;
 }
 
 export interface KeyToRead {
@@ -44,7 +48,7 @@ export interface KeyToRead {
 
 export type KeyRead =
   /**
-   * The result for a key that a link has read from its owners. `body` is the merged state, or empty if the key is
+   * The result for a key that was read from its owners. `body` is the merged state, or empty if the key is
    * absent, and `digests` are those of the copies merged into it. `missed` names the members whose change feed listed
    * the key, but whose copy may be missing from `body`. `kept` is the digest of the state that a majority of the owners
    * have, if there is one.
@@ -63,7 +67,7 @@ export type KeyRead =
   | { readonly problem: string };
 
 /**
- * One key of a link's batch, which is being read from its owners or stored on them, with the responses that they have
+ * One key of a batch, which is being read from its owners or stored on them, with the responses that they have
  * given so far.
  */
 interface Poll<Item, Answer> {
@@ -76,7 +80,7 @@ interface Poll<Item, Answer> {
 
 interface Round<Item, Answer> {
   readonly whom: (poll: Poll<Item, Answer>) => readonly string[];
-  readonly request: (polls: readonly Poll<Item, Answer>[], member: string) => LinkRequest;
+  readonly request: (polls: readonly Poll<Item, Answer>[], member: string) => CopyRequest;
   readonly answersIn: (reply: Message | NoReply) => readonly Answer[];
   /**
    * Whether the members' responses about one key, collected in `poll`, already determine the result for that key, so
@@ -132,7 +136,7 @@ export class Majorities {
    * The read counts as in flight, which delays reaping. Otherwise it could get an old copy from one owner, then find the
    * key absent at the others because they have just reaped its tombstone, and return the deleted value.
    */
-  *read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number, mustLast: boolean): Task<KeyRead[]> {
+  *read(keys: readonly KeyToRead[], bytesMax: number, mustLast: boolean, of = NO_LINK): Task<KeyRead[]> {
     const { epochs } = this.options;
     const epoch = epochs.enter();
     try {

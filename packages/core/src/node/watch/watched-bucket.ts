@@ -11,7 +11,7 @@ import type { Heard, Mirror, MirrorListener } from "./mirror.js";
 import { endOf, TopicMirror, type TopicMirrorOptions } from "./topic-mirror.js";
 import { TopicMap } from "./topics.js";
 
-export interface FeedOptions extends TopicMirrorOptions {}
+export interface WatchedBucketOptions extends TopicMirrorOptions {}
 
 /** A watcher that has processed all change notifications for its keys, and is waiting for new ones. */
 export interface Sleeper {
@@ -32,12 +32,12 @@ export interface Sleeper {
  */
 const FRESH_WAIT_MS = 1_000;
 /**
- * A member may lack the memory for this node's subscription to individual keys and prefixes. This node then fetches
- * that member's change notifications for the whole bucket, and tries to subscribe again after this time.
+ * A member may lack the memory for this node's registration of individual keys and prefixes. This node then fetches
+ * that member's change notifications for the whole bucket, and tries to register again after this time.
  */
 const REFUSED_MS = 5 * 60_000;
 
-export class Feed implements MirrorListener {
+export class WatchedBucket implements MirrorListener {
   /** The local copy of each member's change notifications, keyed by the member's instance ID. */
   readonly mirrors = new Map<number, Mirror>();
   /** The watched topics (keys and prefixes), each with the time of its last use, on the monotonic clock. */
@@ -48,7 +48,7 @@ export class Feed implements MirrorListener {
   #woken: Sleeper[] = [];
 
   constructor(
-    readonly options: FeedOptions,
+    readonly options: WatchedBucketOptions,
     readonly bucket: string,
   ) {}
 
@@ -61,7 +61,7 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Records that a watcher is using this topic (a watched key or prefix) now. If the topic is new, this node subscribes
+   * Records that a watcher is using this topic (a watched key or prefix) now. If the topic is new, this node registers
    * to its change notifications at all members.
    */
   use(topic: number, nowMs: number): void {
@@ -71,11 +71,11 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Periodic maintenance: unsubscribes from the topics that were unused for `idleMs`, and checks whether the
-   * subscriptions at the members must be renewed.
+   * Periodic maintenance: unregisters the topics that were unused for `idleMs`, and checks whether the
+   * registrations at the members must be renewed.
    */
   look(nowMs: number, idleMs: number): void {
-    // If there are too many topics (watched keys and prefixes), unsubscribe from all that no watcher is using right
+    // If there are too many topics (watched keys and prefixes), unregister all that no watcher is using right
     // now, instead of keeping them for `idleMs`. Otherwise many short watches could pile them up.
     const usedSinceMs = this.#topics.size > limits.watchersMax ? nowMs : nowMs - idleMs;
     const mirrors = this.#topicMirrors;
@@ -89,7 +89,7 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Makes sure that there is one mirror for each current member, and none for former members. It subscribes to
+   * Makes sure that there is one mirror for each current member, and none for former members. It registers
    * individual topics where the member has room for them, and otherwise mirrors the whole bucket.
    */
   followMembers(): void {
@@ -122,7 +122,7 @@ export class Feed implements MirrorListener {
 
   /**
    * Handles a member's message that it has new notifications for this node, by fetching them. Returns false if this
-   * node has no subscription at that member.
+   * node has no registration at that member.
    */
   hearDue(instance: number): boolean {
     const mirror = this.mirrors.get(instance);
@@ -166,10 +166,10 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Ends this node's subscriptions at all members. A member stops recording the bucket's changes some minutes after its
-   * last subscription has ended.
+   * Ends this node's registrations at all members. A member stops recording the bucket's changes some minutes after its
+   * last registration has ended.
    */
-  unsubscribe(): void {
+  unregister(): void {
     for (const { member } of this.#topicMirrors) this.options.tell(member, endOf(this.options, this.bucket));
   }
 

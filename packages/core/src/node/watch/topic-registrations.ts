@@ -1,5 +1,5 @@
 /**
- * The subscriptions that nodes with watchers have at this member, for one bucket (decision 98). A node is notified only
+ * The registrations that nodes with watchers have at this member, for one bucket (decision 98). A node is notified only
  * of changes in its *topics*, the keys and prefixes that it watches (I1370). While nobody writes to those keys, the
  * node needs no long poll at this member, and this member sends it no message.
  */
@@ -10,21 +10,21 @@ import type { Environment } from "../environment.js";
 import { GATHER_MS, NoticePage, type NoticeLog } from "./notice-log.js";
 import { TopicMap } from "./topics.js";
 
-/** A subscription expires this long after the subscriber's last request. */
+/** A registration expires this long after the registrant's last request. */
 export const LEASE_MS = 10 * 60_000;
 /**
- * `changes-due`, the message that tells a subscriber to fetch new notifications, is not acknowledged. So it is repeated
- * at this interval until the subscriber fetches them.
+ * `changes-due`, the message that tells a registrant to fetch new notifications, is not acknowledged. So it is repeated
+ * at this interval until the registrant fetches them.
  */
 const REMIND_MS = 1_000;
 /**
- * Normally a subscribing node is sent `changes-due` when a watched key changes, and then fetches the notifications. If
+ * Normally a registrant is sent `changes-due` when a watched key changes, and then fetches the notifications. If
  * it gets notifications at least this often, it is told to keep a long poll open instead. That saves the message and a
  * round trip for each change.
  */
 const BUSY_MS = 2_000;
-/** The estimated memory of one topic, and of each subscription to that topic. */
-const BYTES = { topic: 128, subscribed: 48 };
+/** The estimated memory of one topic, and of each registration of that topic. */
+const BYTES = { topic: 128, registered: 48 };
 
 const LOST: Unsubscribed = { kind: "unsubscribed", why: "lost" };
 const FULL: Unsubscribed = { kind: "unsubscribed", why: "full" };
@@ -37,20 +37,20 @@ export interface Asker {
   readonly instance: number;
 }
 
-export interface TopicSubscriptionsOptions {
+export interface TopicRegistrationsOptions {
   readonly environment: Environment;
   /** Identifies this member's current run, by the number of times it has started. */
   readonly boot: number;
   /**
-   * The memory budget for subscriptions at this member, which all buckets share. `clear` frees memory: in every bucket,
-   * it forgets the watched keys and prefixes (*topics*) to which no node subscribes any more.
+   * The memory budget for registrations at this member, which all buckets share. `clear` frees memory: in every bucket,
+   * it forgets the watched keys and prefixes (*topics*) that no node has registered any more.
    */
   readonly room: { bytes: number; readonly bytesMax: number; clear(): void };
   readonly tellDue: (node: string) => void;
 }
 
 /**
- * What this member knows about one watched key or prefix. It is kept for a while after its last subscriber has left,
+ * What this member knows about one watched key or prefix. It is kept for a while after its last registrant has left,
  * for a watcher that is briefly away or moves to another node.
  */
 interface Topic {
@@ -64,39 +64,39 @@ interface Topic {
   floor: number;
   /** No key of this topic (a watched key or prefix) has a change notification above this sequence number. */
   newest: number;
-  subscribers: number;
+  registrants: number;
   leftAtMs: number;
 }
 
-class Subscriber {
+class Registrant {
   readonly topics = new Set<number>();
   /**
-   * How often the subscribing node had started when it sent its latest request. A delayed request from before that
+   * How often the registrant had started when it sent its latest request. A delayed request from before that
    * start is rejected.
    */
   ownBoot = 0;
   /**
-   * The number of the subscribing node's latest request, which grows with each request until that node restarts. A
+   * The number of the registrant's latest request, which grows with each request until that node restarts. A
    * delayed request with a lower number is rejected.
    */
   turn = 0;
   askedAtMs = 0;
   /**
-   * Whether the subscribing node's subscription at this member has ended. This object is kept for a while afterwards,
-   * so that a delayed older request of the subscribing node is rejected, and cannot begin the subscription again.
+   * Whether the registrant's registration at this member has ended. This object is kept for a while afterwards,
+   * so that a delayed older request of the registrant is rejected, and cannot begin the registration again.
    */
   isEnded = true;
-  /** The subscribing node has been sent all change notifications for its watched keys up to this sequence number. */
+  /** The registrant has been sent all change notifications for its watched keys up to this sequence number. */
   toldUpTo = 0;
   /**
-   * The lowest sequence number at which there may be a change notification that the subscribing node has still to be
+   * The lowest sequence number at which there may be a change notification that the registrant has still to be
    * sent, or Infinity if there is none.
    */
   firstDue = Infinity;
   toldAtMs = -Infinity;
   isResting = false;
   /**
-   * Set while the subscribing node has a long poll open at this member, which waits for a change. Calling it sends the
+   * Set while the registrant has a long poll open at this member, which waits for a change. Calling it sends the
    * response to that request.
    */
   waiting: ((reply?: Unsubscribed) => void) | undefined;
@@ -105,60 +105,60 @@ class Subscriber {
   constructor(readonly node: string) {}
 }
 
-export class TopicSubscriptions {
+export class TopicRegistrations {
   readonly #topics = new TopicMap<Topic>();
   /**
-   * The subscribers, keyed by instance ID rather than name. A node that replaces another has the same name, but counts
+   * The registrants, keyed by instance ID rather than name. A node that replaces another has the same name, but counts
    * its starts from the beginning, so its requests would seem outdated.
    */
-  readonly #subscribers = new Map<number, Subscriber>();
+  readonly #registrants = new Map<number, Registrant>();
   #deletedAt = 0;
 
   constructor(
-    readonly options: TopicSubscriptionsOptions,
+    readonly options: TopicRegistrationsOptions,
     readonly log: NoticeLog,
   ) {}
 
-  get hasSubscribers(): boolean {
-    return [...this.#subscribers.values()].some(({ isEnded }) => !isEnded);
+  get hasRegistrants(): boolean {
+    return [...this.#registrants.values()].some(({ isEnded }) => !isEnded);
   }
 
   handle(question: Subscribe, { name, instance }: Asker, answer: Answer): void {
     const { clock } = this.options.environment;
     const { step, ownBoot, turn } = question;
-    const subscriber = this.#subscribers.get(instance) ?? new Subscriber(name);
-    this.#subscribers.set(instance, subscriber);
-    if ((ownBoot - subscriber.ownBoot || turn - subscriber.turn) <= 0) return answer(LOST);
-    Object.assign(subscriber, { ownBoot, turn, askedAtMs: clock.monotonicMs() });
-    this.#interrupt(subscriber);
-    if (step !== "continue") this.#end(subscriber);
-    if (step === "begin") subscriber.isEnded = false;
-    if (subscriber.isEnded || (step === "continue" && question.boot !== this.options.boot)) return answer(LOST);
-    for (const topic of question.removed) this.#leave(subscriber, topic);
-    if (!question.added.every(({ topic }) => this.#enter(subscriber, topic))) {
-      this.#end(subscriber);
+    const registrant = this.#registrants.get(instance) ?? new Registrant(name);
+    this.#registrants.set(instance, registrant);
+    if ((ownBoot - registrant.ownBoot || turn - registrant.turn) <= 0) return answer(LOST);
+    Object.assign(registrant, { ownBoot, turn, askedAtMs: clock.monotonicMs() });
+    this.#interrupt(registrant);
+    if (step !== "continue") this.#end(registrant);
+    if (step === "begin") registrant.isEnded = false;
+    if (registrant.isEnded || (step === "continue" && question.boot !== this.options.boot)) return answer(LOST);
+    for (const topic of question.removed) this.#leave(registrant, topic);
+    if (!question.added.every(({ topic }) => this.#enter(registrant, topic))) {
+      this.#end(registrant);
       return answer(FULL);
     }
-    if (question.waitMs === 0 || this.#startOf(subscriber, question) < this.log.head)
-      return answer(this.#reply(subscriber, question));
+    if (question.waitMs === 0 || this.#startOf(registrant, question) < this.log.head)
+      return answer(this.#reply(registrant, question));
     const end = (reply?: Unsubscribed): void => {
       cancel();
-      subscriber.waiting = undefined;
-      answer(reply ?? this.#reply(subscriber, question));
+      registrant.waiting = undefined;
+      answer(reply ?? this.#reply(registrant, question));
     };
     const cancel = clock.after(Math.min(question.waitMs, limits.watchWaitMs), () => end());
-    subscriber.waiting = end;
+    registrant.waiting = end;
   }
 
   /**
-   * Called with each new change notification. Schedules a message to each subscribing node that watches the changed
+   * Called with each new change notification. Schedules a message to each registrant that watches the changed
    * key. It must be called before the notification is appended to this member's log.
    */
   noted({ id, number }: Notice): void {
     for (const topic of this.#topics.covering(id)) {
       (this.#topics.get(topic) as Topic).newest = number;
-      for (const subscriber of this.#subscribers.values())
-        if (subscriber.topics.has(topic)) this.#makeDue(subscriber, number);
+      for (const registrant of this.#registrants.values())
+        if (registrant.topics.has(topic)) this.#makeDue(registrant, number);
     }
   }
 
@@ -173,89 +173,89 @@ export class TopicSubscriptions {
 
   /**
    * Called when this member's log of the bucket's change notifications was emptied, for example because the bucket was
-   * deleted. Each subscribing node is notified, and must begin its subscription again.
+   * deleted. Each registrant is notified, and must begin its registration again.
    */
   restarted(): void {
     const { floor } = this.log;
     this.#deletedAt = floor;
     for (const [, topic] of this.#topics.entries()) topic.floor = floor;
-    for (const subscriber of this.#subscribers.values()) if (!subscriber.isEnded) this.#makeDue(subscriber, floor);
+    for (const registrant of this.#registrants.values()) if (!registrant.isEnded) this.#makeDue(registrant, floor);
   }
 
   /**
-   * Forgets the subscriptions that were not renewed in time, and the topics that have had no subscriber for a long
+   * Forgets the registrations that were not renewed in time, and the topics that have had no registrant for a long
    * time.
    */
   forgetOld(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
-    for (const [instance, subscriber] of this.#subscribers) {
-      if (nowMs - subscriber.askedAtMs <= LEASE_MS) continue;
-      this.#end(subscriber);
-      this.#subscribers.delete(instance);
+    for (const [instance, registrant] of this.#registrants) {
+      if (nowMs - registrant.askedAtMs <= LEASE_MS) continue;
+      this.#end(registrant);
+      this.#registrants.delete(instance);
     }
     this.forgetTopics(nowMs - limits.watchKeptMs);
   }
 
   /**
-   * Frees the memory of the topics (watched keys and prefixes) to which no node subscribes any more, if the last
-   * subscriber left before `leftBeforeMs`.
+   * Frees the memory of the topics (watched keys and prefixes) that no node has registered any more, if the last
+   * registrant left before `leftBeforeMs`.
    */
   forgetTopics(leftBeforeMs = Infinity): void {
-    for (const [topic, { subscribers, leftAtMs }] of this.#topics.entries()) {
-      if (subscribers > 0 || leftAtMs >= leftBeforeMs) continue;
+    for (const [topic, { registrants, leftAtMs }] of this.#topics.entries()) {
+      if (registrants > 0 || leftAtMs >= leftBeforeMs) continue;
       this.#topics.delete(topic);
       this.options.room.bytes -= BYTES.topic;
     }
   }
 
   stop(): void {
-    for (const subscriber of this.#subscribers.values()) this.#end(subscriber);
+    for (const registrant of this.#registrants.values()) this.#end(registrant);
     this.forgetTopics();
   }
 
   /**
    * The sequence number above which this member's log must be searched for the change notifications that the
-   * subscribing node has not received yet.
+   * registrant has not received yet.
    */
-  #startOf({ toldUpTo, firstDue }: Subscriber, { step, after }: Subscribe): number {
+  #startOf({ toldUpTo, firstDue }: Registrant, { step, after }: Subscribe): number {
     const { head } = this.log;
     if (step === "begin") return head;
-    // `after` is the sequence number up to which the subscribing node has received its notifications. If that is less
+    // `after` is the sequence number up to which the registrant has received its notifications. If that is less
     // than what it was sent (`toldUpTo`), the last response was lost, and those notifications are sent again.
     return after < toldUpTo ? after : Math.min(firstDue - 1, head);
   }
 
-  #reply(subscriber: Subscriber, question: Subscribe): Subscribed | Unsubscribed {
+  #reply(registrant: Registrant, question: Subscribe): Subscribed | Unsubscribed {
     const { environment, boot } = this.options;
     const { log } = this;
-    const start = this.#startOf(subscriber, question);
-    subscriber.cancelCall();
+    const start = this.#startOf(registrant, question);
+    registrant.cancelCall();
     if (start < log.floor) return LOST;
     const earlier = new NoticePage();
     const later = new NoticePage();
     const reached = this.#reachBack(question.added, start, earlier);
-    const isSubscribed = (topic: number): boolean => subscriber.topics.has(topic);
+    const isRegistered = (topic: number): boolean => registrant.topics.has(topic);
     const upTo = log.visitAfter(
       start,
-      ({ notice }) => !this.#topics.covering(notice.id).some(isSubscribed) || later.take(notice),
+      ({ notice }) => !this.#topics.covering(notice.id).some(isRegistered) || later.take(notice),
     );
     const nowMs = environment.clock.monotonicMs();
-    const isBusy = nowMs - subscriber.toldAtMs < BUSY_MS;
-    const next = upTo < log.head ? "more" : isBusy || subscriber.node === environment.self ? "ask" : "rest";
-    if (later.notices.length > 0) subscriber.toldAtMs = nowMs;
-    subscriber.toldUpTo = upTo;
-    subscriber.firstDue = next === "more" ? upTo + 1 : Infinity;
-    subscriber.isResting = next === "rest";
+    const isBusy = nowMs - registrant.toldAtMs < BUSY_MS;
+    const next = upTo < log.head ? "more" : isBusy || registrant.node === environment.self ? "ask" : "rest";
+    if (later.notices.length > 0) registrant.toldAtMs = nowMs;
+    registrant.toldUpTo = upTo;
+    registrant.firstDue = next === "more" ? upTo + 1 : Infinity;
+    registrant.isResting = next === "rest";
     const notices = [...earlier.notices.reverse(), ...later.notices];
     return { kind: "subscribed", boot, deletedAt: this.#deletedAt, upTo, notices, reached, next };
   }
 
   /**
-   * A node that subscribes to further topics (watched keys and prefixes) at this member may also want their past change
+   * A node that registers further topics (watched keys and prefixes) at this member may also want their past change
    * notifications, for a watcher that is behind. This method puts those into `page`. It begins at the sequence number
    * `start`, and goes back to ever older notifications.
    *
-   * For each topic, it returns the sequence number above which the subscribing node then has all notifications. If
+   * For each topic, it returns the sequence number above which the registrant then has all notifications. If
    * older ones did not fit into the page, that node asks for them again.
    */
   #reachBack(wishes: readonly TopicWish[], start: number, page: NoticePage): TopicReach[] {
@@ -286,62 +286,62 @@ export class TopicSubscriptions {
     });
   }
 
-  #makeDue(subscriber: Subscriber, number: number): void {
-    if (subscriber.firstDue !== Infinity) return;
-    subscriber.firstDue = number;
-    this.#callAfter(subscriber, GATHER_MS);
+  #makeDue(registrant: Registrant, number: number): void {
+    if (registrant.firstDue !== Infinity) return;
+    registrant.firstDue = number;
+    this.#callAfter(registrant, GATHER_MS);
   }
 
   /**
-   * Tells a subscribing node after `delayMs` that there are new change notifications for it. If the node has a long
+   * Tells a registrant after `delayMs` that there are new change notifications for it. If the node has a long
    * poll open, that gets its response. If the node is idle, it is sent `changes-due`, repeatedly, until it fetches
    * them. A node in neither state is about to send a request anyway.
    */
-  #callAfter(subscriber: Subscriber, delayMs: number): void {
-    subscriber.cancelCall = this.options.environment.clock.after(delayMs, () => {
-      if (!subscriber.isResting) return subscriber.waiting?.();
-      this.#callAfter(subscriber, REMIND_MS);
-      this.options.tellDue(subscriber.node);
+  #callAfter(registrant: Registrant, delayMs: number): void {
+    registrant.cancelCall = this.options.environment.clock.after(delayMs, () => {
+      if (!registrant.isResting) return registrant.waiting?.();
+      this.#callAfter(registrant, REMIND_MS);
+      this.options.tellDue(registrant.node);
     });
   }
 
-  /** Ends the subscriber's open long poll, which it has abandoned, and cancels any scheduled message to it. */
-  #interrupt(subscriber: Subscriber): void {
-    subscriber.cancelCall();
-    subscriber.isResting = false;
-    subscriber.waiting?.(LOST);
+  /** Ends the registrant's open long poll, which it has abandoned, and cancels any scheduled message to it. */
+  #interrupt(registrant: Registrant): void {
+    registrant.cancelCall();
+    registrant.isResting = false;
+    registrant.waiting?.(LOST);
   }
 
-  #end(subscriber: Subscriber): void {
-    this.#interrupt(subscriber);
-    subscriber.isEnded = true;
-    for (const topic of subscriber.topics) this.#leave(subscriber, topic);
+  #end(registrant: Registrant): void {
+    this.#interrupt(registrant);
+    registrant.isEnded = true;
+    for (const topic of registrant.topics) this.#leave(registrant, topic);
   }
 
-  /** Subscribes the subscriber to a topic. Returns false if the memory budget for subscriptions is used up. */
-  #enter(subscriber: Subscriber, topic: number): boolean {
+  /** Registers a topic for the registrant. Returns false if the memory budget for registrations is used up. */
+  #enter(registrant: Registrant, topic: number): boolean {
     const { room } = this.options;
     const { floor, head } = this.log;
-    if (subscriber.topics.has(topic)) return true;
-    const hasRoom = (): boolean => room.bytes + BYTES.topic + BYTES.subscribed <= room.bytesMax;
+    if (registrant.topics.has(topic)) return true;
+    const hasRoom = (): boolean => room.bytes + BYTES.topic + BYTES.registered <= room.bytesMax;
     if (!hasRoom()) room.clear();
     if (!hasRoom()) return false;
     let known = this.#topics.get(topic);
     if (known === undefined) {
-      this.#topics.set(topic, (known = { floor, newest: head, subscribers: 0, leftAtMs: 0 }));
+      this.#topics.set(topic, (known = { floor, newest: head, registrants: 0, leftAtMs: 0 }));
       room.bytes += BYTES.topic;
     }
-    known.subscribers++;
-    subscriber.topics.add(topic);
-    room.bytes += BYTES.subscribed;
+    known.registrants++;
+    registrant.topics.add(topic);
+    room.bytes += BYTES.registered;
     return true;
   }
 
-  #leave(subscriber: Subscriber, topic: number): void {
-    if (!subscriber.topics.delete(topic)) return;
+  #leave(registrant: Registrant, topic: number): void {
+    if (!registrant.topics.delete(topic)) return;
     const known = this.#topics.get(topic) as Topic;
-    known.subscribers--;
+    known.registrants--;
     known.leftAtMs = this.options.environment.clock.monotonicMs();
-    this.options.room.bytes -= BYTES.subscribed;
+    this.options.room.bytes -= BYTES.registered;
   }
 }

@@ -1,8 +1,5 @@
-/**
- * Validates JSON about links, which comes from other members and other sites, against an example value of the expected
- * type.
- */
-import { MalformedError } from "../base/bytes.js";
+/** Validates JSON that comes from other members or other sites against an example value of the expected type. */
+import { MalformedError } from "./bytes.js";
 
 /**
  * Parses `json`, and checks that it has the same fields and types as `example`. Numbers must be non-negative integers.

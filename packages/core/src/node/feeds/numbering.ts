@@ -1,6 +1,6 @@
 /**
- * Assigns change feed numbers to the records that a bucket already had before a link or a subscription followed it. The bucket's feed can be
- * read meanwhile, but reports that it has more entries until the numbering is done.
+ * Assigns change feed numbers to the records that a bucket already had before it had a follower. The bucket's feed can
+ * be read meanwhile, but reports that it has more entries until the numbering is done.
  */
 import { allCountedAs, type KeyId } from "../../base/key-id.js";
 import { all, IDLE, noteFailure, Signal, wait, type Task } from "../../base/task.js";
@@ -59,7 +59,7 @@ export class Numbering {
       yield* this.#pacing.rest(0, "its turn");
       if (yield* this.#number(follower)) this.#done.add(PREFIX + follower.id);
       else {
-        yield* noteFailure(`the disk did not take the numbers for ${follower.title}`);
+        yield* noteFailure(`the disk did not take the numbers for the ${follower.kind} ${follower.name}`);
         yield* this.#pacing.rest(RETRY_MS, "the next attempt");
       }
     }

@@ -3,9 +3,9 @@ import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
 import { list, type Field } from "../wire/fields.js";
 import { feedCursor, feedNumber, type Cursor } from "./feed.js";
-import { linkLimits } from "./limits.js";
+import { feedLimits } from "./limits.js";
 
-export const cursorList = list(feedCursor, linkLimits.cursorsMax);
+export const cursorList = list(feedCursor, feedLimits.cursorsMax);
 
 /**
  * Wraps the encoding of a value that has `cursors`. Each cursor's `spans`, the later ranges of its change feed that are
@@ -32,7 +32,7 @@ export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] 
  */
 function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
   if (cursors.every(({ spans }) => spans === undefined)) return;
-  let left: number = linkLimits.spansMax;
+  let left: number = feedLimits.spansMax;
   for (const { spans = [] } of cursors) {
     let before = 0n;
     writeList(writer, spans.slice(0, left), ({ after, last }) => {
@@ -49,7 +49,7 @@ function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
 
 function withSpans(reader: Reader, cursors: readonly Cursor[]): readonly Cursor[] {
   if (reader.remaining === 0) return cursors;
-  let left: number = linkLimits.spansMax;
+  let left: number = feedLimits.spansMax;
   return cursors.map((cursor) => {
     let before = 0n;
     const bound = (distance = reader.uvarint()): bigint =>

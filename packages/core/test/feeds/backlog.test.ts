@@ -1,8 +1,8 @@
 /** A cursor passes only what has crossed, in any order of batches, failures and rewinds (I647). */
 import { expect, test } from "vitest";
 import { Rng } from "../../src/base/rng.js";
-import { Backlog, FeedReading, isFailing } from "../../src/links/backlog.js";
-import { hasPassed } from "../../src/links/feed.js";
+import { Backlog, FeedReading, isFailing } from "../../src/feeds/backlog.js";
+import { hasPassed } from "../../src/feeds/feed.js";
 import { count } from "../counts.js";
 
 const START = { instance: 1, bucket: "b", pass: 0, reached: 0n, end: 0n, mark: 0, count: 0 };

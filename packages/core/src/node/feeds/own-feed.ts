@@ -1,10 +1,12 @@
-/** Reads this member's change feeds, for links and subscriptions. */
+/** Reads this member's change feeds, for their followers. */
 import { countedAs, idPrefixOf } from "../../base/key-id.js";
 import { first, IDLE, sleep, wait, waitFor, type Task } from "../../base/task.js";
-import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "../../links/feed.js";
-import { linkLimits } from "../../links/limits.js";
+import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "../../feeds/feed.js";
+import { feedLimits } from "../../feeds/limits.js";
 import { feedIn, feedSpan } from "../../ordering/feed-entries.js";
+import type { MetaWrite } from "../../ports/storage.js";
 import type { FeedPage } from "../../wire/link-messages.js";
+import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -12,9 +14,11 @@ import type { Placements } from "../membership/placement/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
+import { DISK_FULL, FEED_WAIT_MS, refusal } from "./member-calls.js";
 import type { Numbering } from "./numbering.js";
+import { beforeRead, type DiskParts } from "./on-disk.js";
 
-export interface OwnFeedOptions {
+export interface OwnFeedOptions extends DiskParts {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly placements: Placements;
@@ -25,6 +29,26 @@ export interface OwnFeedOptions {
   readonly numbering: Numbering;
 }
 
+/** A follower's request for what is new in some of this member's feeds. */
+export interface Poll {
+  readonly feeds: readonly { readonly bucket: string; readonly after: FeedNumber }[];
+  /** The most entries of all feeds together. */
+  readonly limit: number;
+  /** If the request has had to wait for a change, it waits this much longer for further ones. */
+  readonly gatherMs?: number;
+  /** What to store before entries are served. `end` is the last number that the feeds had when they were read. */
+  readonly meta?: (end: FeedNumber) => MetaWrite[];
+}
+
+export interface Polled {
+  readonly kind: "polled";
+  /** One for each feed of the request. */
+  readonly pages: readonly FeedPage[];
+  readonly end: FeedNumber;
+  /** How long after the request the pages were read. */
+  readonly waitedMs: number;
+}
+
 /** The entries that a count has found so far. */
 export interface Tally {
   keys: number;
@@ -33,18 +57,49 @@ export interface Tally {
 
 /** The pause after each full page of a change feed, so that counting a long feed takes little of the member's time. */
 const COUNT_PAUSE_MS = 20;
-/** How long a request for a change feed that has nothing new waits for a change. */
-export const FEED_WAIT_MS = 1_000;
 
 export class OwnFeed {
   constructor(readonly options: OwnFeedOptions) {}
+
+  /** Returns the next page of each feed, or a refusal. If all are empty, it waits a while for a change (a long poll). */
+  *poll(poll: Poll): Task<Polled | Message> {
+    const { environment, feedNumbers } = this.options;
+    const askedMs = environment.clock.monotonicMs();
+    const { end } = feedNumbers;
+    const read = yield* this.#pages(poll, askedMs);
+    if (read.kind !== "polled" || read.pages.some(({ entries }) => entries.length > 0)) return read;
+    if (feedNumbers.end === end) yield* this.#awaitChange(poll);
+    if (poll.gatherMs !== undefined) yield* sleep(environment.clock, poll.gatherMs, "further changes");
+    return yield* this.#pages(poll, askedMs);
+  }
+
+  *#pages({ feeds, limit, meta }: Poll, askedMs: number): Task<Polled | Message> {
+    const { environment, feedNumbers } = this.options;
+    const untilOnDisk = beforeRead(this.options);
+    const waitedMs = Math.floor(environment.clock.monotonicMs() - askedMs);
+    const pages: FeedPage[] = [];
+    let left = limit;
+    for (const { bucket, after } of feeds) {
+      // Each bucket but the last may use only half of what is left of the limit, so that a busy bucket cannot starve
+      // the buckets after it.
+      const page = yield* this.#page(bucket, after, Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)));
+      if (page === undefined) return refusal("is building its order");
+      pages.push(page);
+      left -= page.entries.length;
+    }
+    const { end } = feedNumbers;
+    // The listed writes must be on disk. Otherwise a crash could undo one, and bring back the key's previous entry at a
+    // number that the follower's cursor has already passed (I645).
+    if (left < limit && !(yield* untilOnDisk(meta && (() => meta(end))))) return DISK_FULL;
+    return { kind: "polled", pages, end, waitedMs };
+  }
 
   /**
    * Reads up to `limit` entries of a bucket's change feed after the number `after`. A key that changes during the read
    * moves beyond the range being read, so such changes are collected and appended. Returns undefined while the sorted
    * index is being built.
    */
-  *page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
+  *#page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
     const { environment, order, stats, buckets, feedNumbers, numbering } = this.options;
     const kind = buckets.kindOf(bucket);
     const isNumbered = numbering.isDone(bucket);
@@ -80,7 +135,7 @@ export class OwnFeed {
     const { environment, membership, placements } = this.options;
     const isUp = (name: string): boolean => name === environment.self || membership.seemsAlive(name);
     for (let after = cursor?.reached ?? 0n; ; yield* sleep(environment.clock, COUNT_PAUSE_MS, "its turn")) {
-      const page = yield* this.page(bucket, after, linkLimits.batchKeysMax);
+      const page = yield* this.#page(bucket, after, feedLimits.batchKeysMax);
       if (page === undefined) return false;
       for (const entry of page.entries) {
         after = entry.number;
@@ -90,17 +145,17 @@ export class OwnFeed {
         tally.keys += 1 / owners.length;
         tally.first ??= entry;
       }
-      if (page.entries.length < linkLimits.batchKeysMax) return true;
+      if (page.entries.length < feedLimits.batchKeysMax) return true;
     }
   }
 
-  /** Waits until the feed of one of these buckets gets an entry, or for `FEED_WAIT_MS`. */
-  awaitChange(buckets: readonly string[]): Task {
+  /** Waits until the feed of one of the request's buckets gets an entry, or for `FEED_WAIT_MS`. */
+  #awaitChange({ feeds }: Poll): Task {
     const { environment, feedNumbers } = this.options;
     const change = waitFor(undefined, (done) => {
       const end = (): void => void feedNumbers.listeners.delete(hear);
       const hear = (bucket: string): void => {
-        if (!buckets.includes(bucket)) return;
+        if (!feeds.some((feed) => feed.bucket === bucket)) return;
         end();
         done();
       };

@@ -5,7 +5,6 @@
  */
 import type { Outcome } from "../../base/failure.js";
 import { IDLE, noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
-import type { SiteLink } from "../../links/link.js";
 import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import { membersAfter } from "../../ring/members.js";
 import type { Ring } from "../../ring/ring.js";
@@ -90,7 +89,13 @@ export class FeedLosses {
    * greeting. It is the number of resyncs that an operator asked for, plus the losses of records, plus the members that
    * were wiped or removed without handing their data over.
    */
-  resyncsOf({ terms, losses = 0 }: SiteLink): number {
+  resyncsOf({
+    terms,
+    losses = 0,
+  }: {
+    readonly terms: { readonly resyncs: number };
+    readonly losses?: number | undefined;
+  }): number {
     const { ring } = this.memberTable;
     if (this.#departures?.ring !== ring) {
       const lost = [...membersAfter(ring.events).retired].filter((each) => !this.memberTable.hasLeftByItself(each));
