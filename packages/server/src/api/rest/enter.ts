@@ -16,12 +16,12 @@ import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf, keyOf } from "./parameters.js";
 import { createsBucket } from "./keys/conditions.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
-import type { Reach, Route } from "./routes.js";
+import type { Reach, Route } from "./operation.js";
 import { parseTarget } from "./target.js";
 import { inShare } from "./user-share.js";
 
 /** The parts of a route that are needed to check a request before its handler runs. */
-export type RouteFacts = Pick<Route, "operation" | "needs" | "path" | "reach">;
+export type RouteFacts = Pick<Route, "metric" | "needs" | "path" | "reach">;
 
 /** If a route needs one of these permissions, each request that is admitted to it is written to the audit log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
@@ -55,7 +55,7 @@ export function enter(
   response: ServerResponse,
   step: (exchange: Exchange) => void,
 ): void {
-  const { operation } = entry;
+  const { metric: operation } = entry;
   const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
   begin(Exchange, api, { request, response, operation, isGrouped }, (exchange) => {
     if (!exchange.admitsPage(entry.path, CORS)) return;

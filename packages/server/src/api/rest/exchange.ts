@@ -77,6 +77,8 @@ export interface RestContext extends HttpContext {
   readonly watching: Set<Exchange>;
   readonly updateAttempts: UpdateAttempts;
   readonly saves: Saves;
+  /** Builds the OpenAPI document. */
+  describe(): object;
   readonly events: { open(exchange: Exchange): void };
   /** Takes the snapshots for backups. Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;

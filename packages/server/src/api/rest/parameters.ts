@@ -13,7 +13,7 @@ import type { KeyNames, PurgeScope, QuorumArg } from "@kvorum/core";
 import { parseDot } from "@kvorum/core/client";
 import type { RestContext, Exchange } from "./exchange.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
-import { decodeSegment, parameterOf, parseQuery } from "./target.js";
+import { decodeSegment } from "./target.js";
 import type { Query, Target } from "./target.js";
 
 /** The query parameters of a request for a key. If `r` or `w` is undefined, the bucket's setting applies. */
@@ -60,12 +60,7 @@ export interface QuorumParameters {
 }
 
 const PLACE_OF_BUCKET = 3;
-const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain", "siblings"] as const;
-const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase", "lostFor", "only", "restore"] as const;
-const PATCH_PARAMETERS = [...WRITE_PARAMETERS, "only", "touch"] as const;
-const DELETE_PARAMETERS = [...WRITE_PARAMETERS, "purge"] as const;
 const PURGE_SCOPES = { false: undefined, true: "key", prefix: "prefix" } as const;
-const READ_PARAMETERS = [...WRITE_PARAMETERS, "local"] as const;
 export const siblingsAnswers = ["all", "merge", "document", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
 /** The values of the parameter `siblings` in requests that read many keys. */
@@ -81,11 +76,11 @@ export function mergedFormOf(query: Query): MergedForm | undefined {
   return form === "all" ? undefined : form;
 }
 
-export function bucketOf({ path }: Target): string {
+export function bucketOf({ path }: Pick<Target, "path">): string {
   return checkedBucket(decodeSegment(path[PLACE_OF_BUCKET] ?? "", "the bucket's name"));
 }
 
-export function keyOf({ path }: Target): string {
+export function keyOf({ path }: Pick<Target, "path">): string {
   return decodeSegment(path[PLACE_OF_BUCKET + 1] ?? "", "the key");
 }
 
@@ -97,7 +92,7 @@ export function checkedBucket(bucket: string): string {
 
 /** The bucket and key from a path `/v1/…/:bucket/:key…`, and the sort key from the parameter `sort`. */
 export function keyNamesOf(api: RestContext, target: Target): KeyNames {
-  return checkedNames(api, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
+  return checkedNames(api, { bucket: bucketOf(target), key: keyOf(target), sort: target.query.get("sort") });
 }
 
 /**
@@ -114,15 +109,6 @@ export function checkedNames(
   const problem = keyNamesProblem(names, isOrdered);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   return isOrdered ? { bucket, key, sort: sort ?? "" } : { bucket, key };
-}
-
-/**
- * Returns what is left of the request's timeout, for a route that takes no query parameter but `timeout` and, if it is
- * about a key, `sort`. Other parameters are rejected.
- */
-export function onlyTimeoutOf(exchange: Exchange, { path, query }: Target): number {
-  const isOfKey = path.length > PLACE_OF_BUCKET + 1 && (path[2] === "kv" || path[2] === "conflicts");
-  return timeoutOf(exchange, parseQuery(query, isOfKey ? ["sort", "timeout"] : ["timeout"]));
 }
 
 export function checkedKey(key: string): string {
@@ -142,9 +128,7 @@ export function quorumParametersOf(
   bucket: string,
   isRead: boolean,
 ): QuorumParameters {
-  const { operation } = exchange;
-  const ofWrite = operation === "put" ? PUT_PARAMETERS : operation === "delete" ? DELETE_PARAMETERS : PATCH_PARAMETERS;
-  const query = parseQuery(target.query, isRead ? [...READ_PARAMETERS, "lostFor"] : ofWrite);
+  const { query } = target;
   checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
   // `lostFor` marks a request as part of a read-modify-write update. Even a read then needs the permission to write,

@@ -1,5 +1,5 @@
 /**
- * The REST API: finds the route of a request, and runs that route's handler. Errors are sent as
+ * The REST API: finds the operation of a request, and runs its handler. Errors are sent as
  * `application/problem+json` (RFC 9457).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -13,40 +13,22 @@ import { NodeKeys } from "../../conflicts/node-keys.js";
 import { addApiMetrics } from "../../observability/metrics/api-metrics.js";
 import { MEMORY_TOPIC } from "../../observability/memory-risk.js";
 import { STATED_TOPIC } from "../../dynamodb/catalog/unprovided.js";
-import { backupRoutes } from "./backups/routes.js";
-import { batchRoutes } from "./batches/routes.js";
-import { bucketRoutes } from "./buckets/routes.js";
-import { clientUpgradeRoutes } from "./client-upgrade/routes.js";
-import { clusterRoutes } from "./cluster/routes.js";
-import { conflictRoutes } from "./conflicts/routes.js";
-import { consoleRoutes } from "./console/routes.js";
 import { enter, type RouteFacts } from "./enter.js";
 import { Events } from "./events.js";
 import type { RestContext, Exchange } from "./exchange.js";
-import { indexRoutes } from "./indexes/routes.js";
-import { historyRoutes } from "./keys/history-routes.js";
 import { UpdateAttempts } from "./keys/update-attempts.js";
-import { kvRoutes } from "./keys/routes.js";
-import { linkRoutes } from "./links/routes.js";
-import { listRoutes } from "./keys/list-routes.js";
 import { liveDocuments } from "./console/live-documents.js";
 import type { Usage } from "../../observability/metrics/usage.js";
 import type { SlowRequests } from "../../observability/traffic/slow-requests.js";
 import { Traffic } from "../../observability/traffic/traffic.js";
-import { linkUpgradeRoutes } from "./link-upgrade/routes.js";
 import { refuseMangledKey } from "./mangled-paths.js";
-import { nodeRoutes } from "./node/routes.js";
 import { USAGE_TOPIC } from "./console/overview-schemas.js";
 import { isServerProblem, problemAnswer, ProblemError } from "./problem.js";
-import { Router, type Route } from "./routes.js";
-import { parseTarget, type Target } from "./target.js";
-import { tableRoutes } from "./tables/routes.js";
-import { tokenRoutes } from "./tokens/routes.js";
+import { openApiDocument } from "./openapi/document.js";
+import { operations } from "./operations.js";
+import { Router } from "./router.js";
+import { parseTarget, type RawTarget } from "./target.js";
 import type { Snapshots } from "../../backups/node/snapshot-port.js";
-import { transactionRoutes } from "./transactions/routes.js";
-import { trafficRoutes } from "./traffic/routes.js";
-import { subscriptionRoutes } from "./subscriptions/routes.js";
-import { watchRoutes } from "./watch/routes.js";
 import { Saves } from "./conflicts/saves.js";
 
 export interface RestApiOptions {
@@ -78,31 +60,7 @@ export interface RestApi extends HttpApi {
   close(): void;
 }
 
-/** All routes of the HTTP API. */
-export const routes: readonly Route[] = [
-  ...kvRoutes,
-  ...batchRoutes,
-  ...transactionRoutes,
-  ...historyRoutes,
-  ...listRoutes,
-  ...indexRoutes,
-  ...watchRoutes,
-  ...subscriptionRoutes,
-  ...conflictRoutes,
-  ...bucketRoutes,
-  ...tableRoutes,
-  ...clusterRoutes,
-  ...linkUpgradeRoutes,
-  ...clientUpgradeRoutes,
-  ...trafficRoutes,
-  ...backupRoutes,
-  ...tokenRoutes,
-  ...linkRoutes,
-  ...nodeRoutes,
-  ...consoleRoutes,
-];
-
-const router = new Router(routes);
+const router = new Router(operations);
 
 /**
  * The timeout for cleaning up after a deleted bucket, which the deletion waits for. The cleanup removes the entries
@@ -147,6 +105,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     access,
     events,
     ruleCheck: new RuleCheck(primitives.text, () => clock.monotonicMs()),
+    describe: () => openApiDocument(operations),
     watching: new Set(),
     updateAttempts: new UpdateAttempts(),
     saves: new Saves(),
@@ -170,21 +129,21 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
  * Stands in for the route of a request that matches none. It needs a valid credential too, so that a client without one
  * cannot learn which paths exist.
  */
-const NO_ROUTE: RouteFacts = { operation: "other", needs: "credential", path: "" };
+const NO_ROUTE: RouteFacts = { metric: "other", needs: "credential", path: "" };
 
 function serve(api: RestContext, request: IncomingMessage, response: ServerResponse): void {
   const url = request.url as string;
   const target = parseTarget(url);
-  const route = router.find(request.method, target.path);
-  enter(api, route ?? NO_ROUTE, request, response, (exchange) => {
+  const routed = router.find(request.method, target.path);
+  enter(api, routed?.operation ?? NO_ROUTE, request, response, (exchange) => {
     if (url.includes("#")) throw new ProblemError("bad-parameter", "a # in the request's target must be sent as %23");
-    if (route === undefined) return refuseRoute(exchange, target);
+    if (routed === undefined) return refuseRoute(exchange, target);
     exchange.refuseIfStopping();
-    route.handle(exchange, target);
+    routed.handle(exchange, target);
   });
 }
 
-function refuseRoute(exchange: Exchange, { path }: Target): void {
+function refuseRoute(exchange: Exchange, { path }: RawTarget): void {
   if (exchange.request.headers["x-amz-target"] !== undefined)
     return refuseWrongPort(exchange, "this is Kvorum's HTTP API; DynamoDB's API is on the port of --dynamodb");
   const allowed = router.methodsAt(path);

@@ -5,7 +5,7 @@
  */
 import { ProblemError } from "./problem.js";
 
-export interface Target {
+export interface RawTarget {
   /**
    * The parts of the path between its slashes, still percent-encoded: `/v1/kv/a/b` gives `["", "v1", "kv", "a", "b"]`.
    */
@@ -17,11 +17,16 @@ export interface Target {
 /** The percent-decoded parameters of a query, by name. */
 export type Query = ReadonlyMap<string, string>;
 
+/** What a handler gets: the path, and those query parameters of its operation that the request has. */
+export interface Target extends Pick<RawTarget, "path"> {
+  readonly query: Query;
+}
+
 const NO_PARAMETERS: Query = new Map();
 const PERCENT = 0x25;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-export function parseTarget(url: string): Target {
+export function parseTarget(url: string): RawTarget {
   const at = url.startsWith("/") ? 0 : startOfPath(url);
   const mark = url.indexOf("?", at);
   const path = mark < 0 ? url.slice(at) : url.slice(at, mark);
@@ -76,7 +81,7 @@ export function parseQuery(query: string, known: readonly string[]): Query {
 }
 
 /**
- * Reads one parameter without rejecting unknown others. This is for code that does not know all of the route's
+ * Reads one parameter without rejecting unknown others. This is for code that does not know all of the operation's
  * parameters, such as the check of a grant before the handler runs.
  */
 export function parameterOf(query: string, name: string): string | undefined {

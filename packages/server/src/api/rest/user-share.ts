@@ -5,7 +5,7 @@
 import { ok, PAGE_WORK, READ_WORK, valueBytesProblem, type Pool, type Reply, type Work } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
-import type { Route } from "./routes.js";
+import type { Route } from "./operation.js";
 
 /**
  * Runs the handler `step`. A request with a grant first waits until its user's share, the limit on that user's work on

@@ -1,6 +1,7 @@
 /** Derives requests for a route from its description in OpenAPI: for ada's keys, for those of others, and for both at once. */
 import { openApiDocument } from "../../../src/api/rest/openapi/document.js";
-import type { Route } from "../../../src/api/rest/routes.js";
+import type { Route } from "../../../src/api/rest/operation.js";
+import { operations } from "../../../src/api/rest/operations.js";
 import { CLOSED, OTHER, OWN_KEY, OWN_PREFIX, SHARED } from "./users.js";
 
 export interface HttpRequest {
@@ -9,7 +10,7 @@ export interface HttpRequest {
   readonly body?: string;
 }
 
-const { paths, components } = openApiDocument();
+const { paths, components } = openApiDocument(operations);
 /** Of one JSON object. Only bodies that have nothing to do with keys have more. */
 const COMBINATIONS_MAX = 40;
 

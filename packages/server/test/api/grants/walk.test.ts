@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { signGrant } from "kvorum";
 import { asPurging } from "../../../../core/src/versions/operation.js";
 import { descriptors, type Message } from "../../../../core/src/wire/messages.js";
-import { routes } from "../../../src/api/rest/rest-api.js";
+import { operations as routes } from "../../../src/api/rest/operations.js";
 import { greet, messagesOf, shown } from "./client-messages.js";
 import { requestsFor } from "./http-requests.js";
 import { CLOSED, openUsers, OTHER, reveals, SHARED, type Users } from "./users.js";

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bucketRights, openAccess, type Caller, type Needs, type Right } from "@kvorum/core";
-import { routes } from "../../../src/api/rest/rest-api.js";
+import { operations as routes } from "../../../src/api/rest/operations.js";
 import { serveRest, type Answer, type Harness } from "./harness.js";
 
 const isOfBuckets = (right: Right): boolean => bucketRights.includes(right);

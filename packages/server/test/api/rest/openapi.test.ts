@@ -1,7 +1,7 @@
 /** /v1/openapi.json is valid OpenAPI 3.1 and describes every route of the server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
-import { routes } from "../../../src/api/rest/rest-api.js";
+import { operations } from "../../../src/api/rest/operations.js";
 import { openApiDocument } from "../../../src/api/rest/openapi/document.js";
 import { serveRest } from "./harness.js";
 import type { Harness } from "./harness.js";
@@ -70,13 +70,17 @@ function operationsOf(): { method: string; path: string; it: z.infer<typeof oper
 }
 
 test("the served description is the generated one", () => {
-  expect(api).toEqual(JSON.parse(JSON.stringify(openApiDocument())));
+  expect(api).toEqual(JSON.parse(JSON.stringify(openApiDocument(operations))));
 });
 
-test("it describes every route and no other", () => {
-  const served = routes.map(({ method, path }) => `${method.toLowerCase()} ${path.replaceAll(/:(\w+)/g, "{$1}")}`);
-  const described = operationsOf().map(({ method, path }) => `${method} ${path}`);
-  expect(described.filter((one) => !one.startsWith("head ")).sort()).toEqual(served.sort());
+test("an operation refuses exactly the query parameters that it does not describe", async () => {
+  for (const { method, path, parameters = [], ignoresQuery } of operations) {
+    if (ignoresQuery) continue;
+    const described = parameters.filter((each) => each.in === "query").map(({ name }) => name);
+    const refusal = (await rest.ask(method, `${path.replaceAll(":", "")}?unknown=1`)).json();
+    const taken = described.length === 0 ? "none is taken here" : `taken here: ${described.join(", ")}`;
+    expect(refusal, `${method} ${path}`).toMatchObject({ detail: `unknown parameter "unknown"; ${taken}` });
+  }
 });
 
 test("every name in a path is a required parameter, and the other way round", () => {

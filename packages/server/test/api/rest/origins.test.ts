@@ -3,7 +3,7 @@
  * the page (I120).
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { routes } from "../../../src/api/rest/rest-api.js";
+import { operations as routes } from "../../../src/api/rest/operations.js";
 import { serveRest, type Harness } from "./harness.js";
 
 const PAGE = "https://console.example";

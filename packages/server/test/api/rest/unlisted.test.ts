@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openAccess, type Caller } from "@kvorum/core";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
-import { routes } from "../../../src/api/rest/rest-api.js";
+import { operations as routes } from "../../../src/api/rest/operations.js";
 import { serveRest, type Answer, type Harness } from "./harness.js";
 
 /** A token has all rights but the one that it is named after. */

@@ -7,7 +7,7 @@ import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
 import type { Exchange } from "../exchange.js";
 import { flag, wholeNumber } from "../parameters.js";
 import { ProblemError } from "../problem.js";
-import { decodeSegment, parseQuery } from "../target.js";
+import { decodeSegment } from "../target.js";
 import type { Query, Target } from "../target.js";
 
 const PLACE_OF_NAME = 4;
@@ -15,7 +15,7 @@ const changes = ["join", "leave", "remove"] as const;
 
 /** Responds with how much data a member's joining, leaving or removal would move, without making that change. */
 export function plan(exchange: Exchange, target: Target): void {
-  const change = changeOf(parseQuery(target.query, ["change", "name", "zone", "weight"]));
+  const change = changeOf(target.query);
   exchange.ask<ChangeView>(
     (reply) => exchange.api.node.planChange(change, reply),
     (view) => exchange.json(200, view),
@@ -27,7 +27,6 @@ export function plan(exchange: Exchange, target: Target): void {
  * others, and only then leaves the cluster.
  */
 export function leave(exchange: Exchange, target: Target): void {
-  parseQuery(target.query, []);
   exchange.ask<ChangeView>(
     (reply) => exchange.api.node.leave(nameOf(target), reply, exchange.requester),
     (view) => exchange.json(202, view),
@@ -35,7 +34,6 @@ export function leave(exchange: Exchange, target: Target): void {
 }
 
 export function cancelLeave(exchange: Exchange, target: Target): void {
-  parseQuery(target.query, []);
   exchange.ask<StayView>(
     (reply) => exchange.api.node.cancelLeave(nameOf(target), reply, exchange.requester),
     (view) => exchange.json(202, view),
@@ -43,7 +41,7 @@ export function cancelLeave(exchange: Exchange, target: Target): void {
 }
 
 export function remove(exchange: Exchange, target: Target): void {
-  const query = parseQuery(target.query, ["force", "loseWrites"]);
+  const { query } = target;
   const flags = { force: flag(query, "force", false), loseWrites: flag(query, "loseWrites", false) };
   exchange.ask<RemovalView>(
     (reply) => exchange.api.node.remove(nameOf(target), flags, reply, exchange.requester),

@@ -8,12 +8,12 @@ import { exportedVersions } from "../../../values/exported-versions.js";
 import { HISTORIES } from "../../../conflicts/computations.js";
 import type { Exchange } from "../exchange.js";
 import { keysOf, work } from "../keys/key-work.js";
-import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
+import { keyNamesOf, timeoutOf } from "../parameters.js";
 import type { Target } from "../target.js";
 
 export function exportSiblings(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(exchange.api, target);
-  const keys = keysOf(exchange, onlyTimeoutOf(exchange, target));
+  const keys = keysOf(exchange, timeoutOf(exchange, target.query));
   const exported = keys.read(name).then(async ({ state, merging }) => {
     const versions = valued(state).toSorted(compareAge);
     return exportedVersions(

@@ -11,7 +11,7 @@ import { Unmerged } from "../../../conflicts/resolve.js";
 import { ChangedSince, UnknownResolution } from "../../../conflicts/undo.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument, parsing, readInSteps, USUAL_EXTENT } from "../json-body.js";
-import { onlyTimeoutOf } from "../parameters.js";
+import { timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
 import { writerOf } from "./write-headers.js";
@@ -33,7 +33,7 @@ export function order<S extends z.ZodType>(
   bytesMax: number,
   run: (keys: NodeKeys, asked: z.infer<S>, by: string | undefined) => Promise<object>,
 ): void {
-  const timeoutMs = onlyTimeoutOf(exchange, target);
+  const timeoutMs = timeoutOf(exchange, target.query);
   const by = writerOf(exchange);
   readInSteps(
     exchange,

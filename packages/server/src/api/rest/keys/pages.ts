@@ -11,8 +11,6 @@ import { ItemMerges } from "./merged-reads.js";
 import { namedRead } from "./named-reads.js";
 import { pageJson, tableFields } from "./page-json.js";
 
-export const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings", "cursors"] as const;
-
 /** The parameter `reverse`. An empty one counts as false, because HTML forms send their empty fields too. */
 export function reverseOf(query: Query): boolean {
   return query.get("reverse") !== "" && flag(query, "reverse", false);

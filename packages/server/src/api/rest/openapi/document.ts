@@ -3,32 +3,17 @@
  * schemas that describe the requests and responses.
  */
 import { z } from "zod";
-import { tableOperations } from "../tables/openapi.js";
 import { tableDocuments } from "../tables/schemas.js";
-import { batchOperations } from "../batches/openapi.js";
 import { batchDocuments } from "../batches/schemas.js";
-import { conflictOperations } from "../conflicts/openapi.js";
-import { bucketOperations } from "../buckets/openapi.js";
-import { clientUpgradeOperations } from "../client-upgrade/openapi.js";
-import { clusterOperations } from "../cluster/openapi.js";
-import { indexOperations } from "../indexes/openapi.js";
-import { keyOperations } from "../keys/openapi.js";
-import { linkOperations } from "../links/openapi.js";
 import { linkDocuments } from "../links/schemas.js";
-import { nodeOperations } from "../node/openapi.js";
-import { linkUpgradeOperations } from "../link-upgrade/openapi.js";
-import { trafficOperations } from "../traffic/openapi.js";
-import { transactionOperations } from "../transactions/openapi.js";
 import { transactionDocuments } from "../transactions/schemas.js";
 import { conflictDocuments } from "../conflicts/schemas.js";
-import { tokenOperations } from "../tokens/openapi.js";
 import { overviewDocuments } from "../console/overview-schemas.js";
+import type { HttpOperation } from "../operation.js";
 import { documents } from "./schemas.js";
 import { tokenDocuments } from "../tokens/schemas.js";
 import { trafficDocuments } from "../traffic/schemas.js";
-import { subscriptionOperations } from "../subscriptions/openapi.js";
 import { subscriptionDocuments } from "../subscriptions/schemas.js";
-import { watchOperations } from "../watch/openapi.js";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -40,7 +25,7 @@ const DESCRIPTION =
   '9457) whose type is urn:kvorum:<name>. For PUT, PATCH and DELETE, its "effect" field tells you whether the ' +
   "write may still take effect.";
 
-export function openApiDocument(): Json {
+export function openApiDocument(operations: readonly HttpOperation[]): Json {
   return {
     openapi: "3.1.0",
     info: {
@@ -64,7 +49,7 @@ export function openApiDocument(): Json {
       { name: "traffic", description: "Client traffic in the last hour" },
       { name: "node", description: "The node that serves the request" },
     ],
-    paths: pathsOf(),
+    paths: pathsOf(operations),
     components: {
       schemas: componentSchemas(),
       securitySchemes: {
@@ -78,27 +63,13 @@ export function openApiDocument(): Json {
   };
 }
 
-function pathsOf(): Json {
+function pathsOf(operations: readonly HttpOperation[]): Json {
   const paths: Record<string, Record<string, unknown>> = {};
-  const all = [
-    ...keyOperations,
-    ...batchOperations,
-    ...tableOperations,
-    ...transactionOperations,
-    ...watchOperations,
-    ...subscriptionOperations,
-    ...bucketOperations,
-    ...indexOperations,
-    ...clusterOperations,
-    ...linkUpgradeOperations,
-    ...clientUpgradeOperations,
-    ...nodeOperations,
-    ...conflictOperations,
-    ...trafficOperations,
-    ...tokenOperations,
-    ...linkOperations,
-  ];
-  for (const { method, path, ...operation } of all) (paths[path] ??= {})[method] = operation;
+  for (const { method, path, head, operationId, tags, summary, parameters, requestBody, responses } of operations) {
+    const methods = (paths[path.replaceAll(/:(\w+)/g, "{$1}")] ??= {});
+    methods[method.toLowerCase()] = { operationId, tags, summary, parameters, requestBody, responses };
+    if (head !== undefined) methods["head"] = head;
+  }
   return paths;
 }
 

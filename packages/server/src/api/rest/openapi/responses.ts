@@ -1,26 +1,15 @@
 /**
- * The building blocks for describing operations in the OpenAPI document: their type, and helpers for responses with
- * JSON bodies or errors.
+ * The building blocks for describing operations in the OpenAPI document: responses with JSON bodies or
+ * errors.
  */
 import type { DocumentName } from "../conflicts/schemas.js";
-import { retryAfterHeader, type Header, type Parameter } from "./parameters.js";
+import { retryAfterHeader, type Header } from "./parameters.js";
 import { PROBLEM_TYPE, problemKinds, type ProblemName } from "../problem.js";
 
 export interface Response {
   readonly description: string;
   readonly headers?: Readonly<Record<string, Header>>;
   readonly content?: Readonly<Record<string, { readonly schema: Readonly<Record<string, unknown>> }>>;
-}
-
-export interface OperationDescription {
-  readonly method: "get" | "head" | "post" | "put" | "patch" | "delete";
-  readonly path: string;
-  readonly operationId: string;
-  readonly tags: readonly string[];
-  readonly summary: string;
-  readonly parameters?: readonly Parameter[];
-  readonly requestBody?: Readonly<Record<string, unknown>>;
-  readonly responses: Readonly<Record<string, Response>>;
 }
 
 export const read: ProblemName[] = ["bad-parameter", "overloaded", "quorum-not-met", "stopping", "storage-failed"];
