@@ -21,6 +21,7 @@ async function checks() {
   const begun = [
     steps.begin("types", "tsc -p tsconfig.types.json"),
     steps.begin("playground", "tsc -p packages/playground"),
+    steps.begin("browser", "tsc -p packages/core/tsconfig.browser.json"),
     steps.begin("lint", "oxlint --type-aware --deny-warnings"),
     steps.begin("structure", "node test/structure.mjs"),
     steps.begin("format", "oxfmt --check ."),

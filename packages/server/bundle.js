@@ -14,7 +14,7 @@ const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const manifest = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
 const { dependencies, peerDependencies, version } = manifest;
 /** Small packages of the command line: finding them would take longer than most commands run. */
-const inside = ["commander", "picocolors", "cli-table3"];
+const inside = ["commander", "cli-table3"];
 const isOutside = (name) => !name.startsWith("@kvorum/") && !inside.includes(name);
 const external = Object.keys({ ...dependencies, ...peerDependencies }).filter(isOutside);
 

@@ -37,7 +37,7 @@ let keys = 0;
 // Round 0 is the warm-up. Each round has a new link, so that it has a first copy.
 for (let round = 0; round <= rounds; round++) {
   const note = (into: Map<string, number[]>, what: string, figure: number): unknown =>
-    round > 0 && into.set(what, [...(into.get(what) ?? []), figure]);
+    round > 0 && into.getOrInsert(what, []).push(figure);
   const name = `linked-${round}`;
   const alone = await write("other", round === 0 ? 3 * seconds : seconds);
   note(rates, ALONE, alone);

@@ -49,7 +49,7 @@ export async function startKvorum(title: string, checkout: string, options: Kvor
     via === "http" ? httpRequests(http, keys) : clientRequests(via === "tcp" ? overTcp : found(overUrls), keys);
 
   const nodeAt = (port?: number): string | undefined =>
-    [...running.keys()].find((node) => cluster.url(node).endsWith(`:${port}`));
+    running.keys().find((node) => cluster.url(node).endsWith(`:${port}`));
   const hasSlowNode = async (): Promise<boolean> =>
     (await cluster.json<ClusterDocument>(found([...running.keys()][0]), "/v1/cluster")).members.some(
       ({ slow }) => slow,

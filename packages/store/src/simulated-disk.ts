@@ -160,8 +160,7 @@ export class SimulatedDisk implements Disk {
   link(name: string, folder: string, done: Done): void {
     const inode = this.#names.get(name);
     if (inode === undefined) return this.#answer(() => done("failed"));
-    const other = this.#linked.get(folder) ?? new Map<string, Inode>();
-    this.#linked.set(folder, other.set(name, inode));
+    this.#linked.getOrInsertComputed(folder, () => new Map()).set(name, inode);
     this.#answer(() => done(undefined));
   }
 

@@ -1,6 +1,6 @@
 /** Reads and writes binary values, big-endian: a writer with a growing buffer, and a reader with a position. */
 
-/** UTF-8 encoding, supplied by the runtime because plain ES2023 has no TextEncoder. */
+/** UTF-8 encoding, supplied by the runtime because plain JavaScript has no TextEncoder. */
 export interface TextCodec {
   /**
    * Writes `text` as UTF-8 at `offset` and returns the number of bytes written. `target` must have room for 3 bytes per

@@ -1,4 +1,4 @@
-/** Functions that the core needs and plain ES2023 lacks. The runtime supplies them. */
+/** Functions that the core needs and plain JavaScript lacks. The runtime supplies them. */
 import type { TextCodec } from "./bytes.js";
 import type { Issue, Outcome } from "./failure.js";
 

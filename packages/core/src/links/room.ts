@@ -126,7 +126,7 @@ export class Room {
           leave(lane, claim);
           this.#enter(slower, claim, sinceMs);
           this.#grant();
-        } else if (nowMs - sinceMs > 2 * lane.rule.stayMs && [...this.#waiting].some(needsLane)) claim.evict();
+        } else if (nowMs - sinceMs > 2 * lane.rule.stayMs && this.#waiting.values().some(needsLane)) claim.evict();
       }
   }
 

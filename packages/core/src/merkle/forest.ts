@@ -76,7 +76,7 @@ export class Forest {
   constructor(readonly partitionBits: number) {}
 
   get memoryBytes(): number {
-    return [...this.#trees.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+    return this.#trees.values().reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
   /** Whether the partition has a complete Merkle tree, which has not been discarded as possibly wrong. */

@@ -76,7 +76,7 @@ export class HashTree {
   }
 
   get memoryBytes(): number {
-    return [...this.#subtrees.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, this.#leaves.byteLength);
+    return this.#subtrees.values().reduce((sum, { memoryBytes }) => sum + memoryBytes, this.#leaves.byteLength);
   }
 
   get hasSubtrees(): boolean {

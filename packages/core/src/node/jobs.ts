@@ -24,8 +24,7 @@ export class Jobs {
    * one.
    */
   scope(name: string): Scope {
-    let scope = this.#scopes.get(name);
-    if (scope === undefined) this.#scopes.set(name, (scope = new Scope(this.clock)));
+    const scope = this.#scopes.getOrInsertComputed(name, () => new Scope(this.clock));
     if (this.#isStopped) scope.stop();
     return scope;
   }

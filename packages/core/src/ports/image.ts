@@ -67,8 +67,7 @@ export class Image {
   }
 
   #write(write: RecordWrite): void {
-    const records = this.partitions.get(write.partition) ?? [];
-    this.partitions.set(write.partition, records);
+    const records = this.partitions.getOrInsert(write.partition, []);
     const at = lowerBound(records, write.hash, write.key);
     const found = records[at];
     const replaced = found !== undefined && isSame(found, write) ? 1 : 0;

@@ -95,8 +95,7 @@ export class Archive {
    * does not schedule the page for compaction.
    */
   keep(page: Page): void {
-    const pages = this.#byPartition.get(page.partition) ?? new Set();
-    this.#byPartition.set(page.partition, pages.add(page));
+    this.#byPartition.getOrInsertComputed(page.partition, () => new Set()).add(page);
     this.diskBytes += page.bytes;
     this.#count++;
     this.#newestMs = Math.max(this.#newestMs, page.madeByMs);

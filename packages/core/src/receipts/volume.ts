@@ -85,7 +85,7 @@ export class Volume {
    * small records on disk, which do not count against the journal's disk budget.
    */
   get openBytes(): number {
-    return [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#open.values().reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Adds one record that was read from the disk at startup. Call `endLoad` after the last one. */

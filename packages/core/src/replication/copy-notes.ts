@@ -173,8 +173,7 @@ export class CopyNotes {
   }
 
   #note(partition: number, name: string): void {
-    const noted = this.#noted.get(partition) ?? new Map<string, number>();
-    this.#noted.set(partition, noted.set(name, this.now()));
+    this.#noted.getOrInsertComputed(partition, () => new Map()).set(name, this.now());
   }
 
   #forget(partition: number, name: string): void {

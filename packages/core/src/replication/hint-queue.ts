@@ -235,8 +235,10 @@ export class HintQueue {
   #put(hint: QueuedHint): void {
     const { target, name, bytes } = hint;
     this.#slots = Math.max(this.#slots, slotOf(name) + 1);
-    const queue = this.#byTarget.get(target.instance) ?? { target, hints: new Map<string, QueuedHint>() };
-    this.#byTarget.set(target.instance, queue);
+    const queue = this.#byTarget.getOrInsertComputed(target.instance, () => ({
+      target,
+      hints: new Map<string, QueuedHint>(),
+    }));
     const known = queue.hints.get(name);
     queue.hints.set(name, hint);
     if (known !== undefined) this.#inherit(known, hint);

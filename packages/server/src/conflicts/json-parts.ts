@@ -85,7 +85,7 @@ export class JsonParts {
         addWithParents(paths, path);
         if (order === undefined && ancestor !== undefined) this.#ancestors.set(path, ancestor);
       }
-      for (const path of paths) this.#changers.set(path, (this.#changers.get(path) ?? new Set()).add(version));
+      for (const path of paths) this.#changers.getOrInsertComputed(path, () => new Set()).add(version);
     }
   }
 

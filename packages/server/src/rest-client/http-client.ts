@@ -152,6 +152,10 @@ export class HttpClient {
     this.#agent.destroy();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #once(request: HttpRequest): Promise<HttpReply> {
     return new Promise((resolve, reject) => {
       const outgoing = this.#open(request, request.silenceMs ?? Math.max(this.#silenceMs, request.patienceMs ?? 0));

@@ -43,7 +43,7 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
       isSecure: startup.certificates !== undefined,
       built,
       stop: () => stop(startup, adapters, core),
-      failed: startup.fatal.received,
+      failed: startup.fatal.promise,
       departed: core.departed,
     };
   } catch (error) {

@@ -3,7 +3,6 @@
  * for the build any longer (I574).
  */
 import type { Clock, Log, Node } from "@kvorum/core";
-import { Signal } from "./promises.js";
 
 const LOOK_MS = { starting: 10, running: 1_000 };
 /**
@@ -20,7 +19,7 @@ export function watchBuild(
   clock: Clock,
   log: Log,
 ): { readonly built: Promise<void>; readonly end: () => void } {
-  const built = new Signal<void>();
+  const built = Promise.withResolvers<void>();
   let isStarting = true;
   let build: { readonly beganMs: number; tellAtMs: number; isTold: boolean; isOutOfRoom: boolean } | undefined;
   let cancel: () => void;
@@ -45,9 +44,9 @@ export function watchBuild(
     // They must not wait if the disk is too full for the build, because the node is needed to delete keys and make
     // room.
     isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
-    if (!isStarting) built.send();
+    if (!isStarting) built.resolve();
     cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);
   };
   look();
-  return { built: built.received, end: () => cancel() };
+  return { built: built.promise, end: () => cancel() };
 }

@@ -2,14 +2,22 @@
  * Formats output: colours for terminals, and text without control characters, which could
  * manipulate a terminal.
  */
+import { styleText } from "node:util";
 import { UNPRINTABLE } from "@kvorum/core/checks";
-import pc from "picocolors";
 import { wantsColour, type Io, type OutputStream } from "./io.js";
 
-export type Colours = ReturnType<typeof pc.createColors>;
+const STYLES = ["bold", "dim", "underline", "green", "red", "yellow", "blue", "magenta", "cyan"] as const;
+
+/** Functions that style a text. Unless `isOn`, they return it unchanged. */
+export type Colours = Record<(typeof STYLES)[number], (text: string) => string> & { readonly isOn: boolean };
 
 export function coloursFor(stream: OutputStream, env: Io["env"]): Colours {
-  return pc.createColors(wantsColour(stream, env));
+  const isOn = wantsColour(stream, env);
+  const styles = STYLES.map((style) => [
+    style,
+    (text: string) => (isOn ? styleText(style, text, { validateStream: false }) : text),
+  ]);
+  return { ...Object.fromEntries(styles), isOn } as Colours;
 }
 
 /**

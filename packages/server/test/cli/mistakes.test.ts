@@ -1,5 +1,5 @@
 /** What the command line and HTTP say about a mistyped bucket, broken JSON, and a delete that raced an edit. On a real node in memory. */
-import { createColors } from "picocolors";
+import { coloursFor } from "../../src/terminal/output.js";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { conflict } from "../../src/api/rest/conflicts/schemas.js";
 import { dialogView, wholeVersions } from "../../src/cli/conflicts/compare.js";
@@ -135,7 +135,7 @@ describe("I1245: a delete that raced an edit", () => {
 
   test("the dialog at a terminal shows those changes", async () => {
     const shown = (await json("GET", "conflicts/raced/lamp")) as Conflict;
-    const text = wholeVersions(shown, dialogView(createColors(false), 80));
+    const text = wholeVersions(shown, dialogView(coloursFor({ isTTY: false }, {}), 80));
     for (const change of ["/price: changed to 12", '/note: added "new"']) expect(text).toContain(change);
   });
 });

@@ -1,6 +1,6 @@
 /** I245, I246: every form of input gives the same entries as a clean one, wherever it is cut into pieces, or one message and no entry. */
 import { PassThrough, Readable } from "node:stream";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { readInput, type InputOptions } from "../../src/import-export/input/read-input.js";
 import { KeyCount } from "../../src/import-export/key-count.js";
@@ -52,6 +52,7 @@ const encodings = {
   "UTF-8": (text: string) => Buffer.from(text),
   "a byte order mark": (text: string) => Buffer.from(`\ufeff${text}`),
   "UTF-16 without one": (text: string) => Buffer.from(text, "utf16le"),
+  zstd: (text: string) => zstdCompressSync(text),
   "UTF-16 BE in gzip": (text: string) => gzipSync(Buffer.from(`\ufeff${text}`, "utf16le").swap16()),
 };
 const wanted = people.map((person) => `${person.id}=${JSON.stringify(person)}`);
@@ -154,6 +155,7 @@ test.each<[string | Buffer, string, string[]?]>([
   [`{"key":"a","value":None}`, "None at line 1, column 20 (JSON has null, true and false"],
   [`[{"key":"a","value":1},\n {"key":"b}\n]`, "a string does not end at line 2, column 12"],
   [`[{"key":"a","value":1}]\n  x`, 'an unexpected "x" after the end of a document, at line 2, column 3'],
+  [zstdCompressSync(`{"key":"a","value":"1"}\n`).subarray(0, -3), "zstd file that is damaged or cut off"],
   [gzipSync(`{"key":"a","value":"1"}\n`).subarray(0, -6), "gzip file that is damaged or cut off"],
   [`// people\n${JSON.stringify(people)}`, "other text before its JSON"],
   ["PK\x03\x04", "zip file or a spreadsheet"],

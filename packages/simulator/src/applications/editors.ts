@@ -132,8 +132,10 @@ class Person {
     if (write?.operation !== undefined) {
       const name = write.operation.id.join();
       const count = countOf(this.at, JSON.parse(new TextDecoder().decode(write.value)) as Form);
-      const first = this.#sent.get(name) ?? { atMs: timeline.nowMs, counts: count > this.#highestSent };
-      this.#sent.set(name, first);
+      const first = this.#sent.getOrInsertComputed(name, () => ({
+        atMs: timeline.nowMs,
+        counts: count > this.#highestSent,
+      }));
       this.#highestSent = Math.max(this.#highestSent, count);
       if (
         first.counts &&

@@ -58,7 +58,7 @@ export class Ends implements Clocks {
   get areClocksRight(): boolean {
     const isCalm = this.world.nowMs - this.#changedMs > TOLERANCE_MS;
     // This includes members that are gone for good: the others learn of that later.
-    const isOneRemembered = [...this.#downWrongAtMs.keys()].some((name) => this.#isRemembered(name));
+    const isOneRemembered = this.#downWrongAtMs.keys().some((name) => this.#isRemembered(name));
     return isCalm && !isOneRemembered && !this.world.standing.some((name) => this.#isWrong(name));
   }
 

@@ -30,8 +30,7 @@ export function forgetting(bench: Bench): Checker {
   };
   const look = (node: string, bucket: string, key: string): void => {
     const name = nameOf({ bucket, key });
-    const ofNode = seen.get(node) ?? new Map<string, Seen>();
-    seen.set(node, ofNode);
+    const ofNode = seen.getOrInsertComputed(node, () => new Map());
     const before = ofNode.get(name);
     const bytes = world.flushed(node, bucket, key);
     if (bytes === before?.bytes) return;

@@ -22,8 +22,10 @@ export function members(bench: Bench): Checker {
   const look = (by: string): void => {
     const node = world.node(by);
     if (node === undefined) return;
-    const before = seen.get(by) ?? { members: new Map<string, number>(), gone: new Set<number>() };
-    seen.set(by, before);
+    const before = seen.getOrInsertComputed(by, () => ({
+      members: new Map<string, number>(),
+      gone: new Set<number>(),
+    }));
     const now = new Map(node.ring.members.map(({ name, instance }) => [name, instance]));
     for (const [name, instance] of before.members) {
       if (now.get(name) === instance) continue;

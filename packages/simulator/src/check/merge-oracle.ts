@@ -144,7 +144,7 @@ export class MergeOracle {
   }
 
   #excuseAt(path: string): Excuse {
-    return [...this.#excused].find(([outer]) => isWithin(path, outer))?.[1] ?? false;
+    return this.#excused.entries().find(([outer]) => isWithin(path, outer))?.[1] ?? false;
   }
 
   #pastOf(writes: readonly number[]): Writes {

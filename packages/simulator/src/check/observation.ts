@@ -45,7 +45,7 @@ function calmContents(bench: Bench, keys: readonly FinalKey[]): Map<string, Uint
   for (let i = 0; i < CALM_LOOKS_MAX; i++) {
     bench.world.run(CALM_MS);
     const now = contents(bench, keys);
-    if ([...now].every(([place, bytes]) => last.get(place) === bytes)) return now;
+    if (now.entries().every(([place, bytes]) => last.get(place) === bytes)) return now;
     last = now;
   }
   return last;

@@ -13,8 +13,7 @@ export function rings(bench: Bench): Checker {
       if (event.kind === "fault" && event.fault === "damage-fact")
         doubted.set(event.node, had.get(event.node)?.length ?? 0);
       if (event.kind !== "ring") return;
-      const versions = had.get(event.node) ?? [];
-      had.set(event.node, versions);
+      const versions = had.getOrInsert(event.node, []);
       const at = versions.lastIndexOf(event.version);
       if (at >= 0 && at < versions.length - 1) {
         const what = `${event.node} is back at ${event.version} after ${versions.at(-1)}`;

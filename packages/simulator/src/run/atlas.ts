@@ -44,7 +44,7 @@ export class Atlas {
   /** Whether this member may lose its disk: all other copies of its data must be intact. */
   mayWipe(name: string): boolean {
     this.#forgetMended();
-    const othersDamaged = [...this.#damaged.values()].some(({ node }) => node !== name);
+    const othersDamaged = this.#damaged.values().some(({ node }) => node !== name);
     return this.#maySpare(name) && this.#wiped.size === 0 && !othersDamaged && this.#mayLose();
   }
 

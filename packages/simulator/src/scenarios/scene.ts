@@ -249,9 +249,7 @@ export class Scene {
   }
 
   #actor(name: string, session: boolean): Client {
-    const known = this.#actors.get(name) ?? new Client(this.clients, name, session);
-    this.#actors.set(name, known);
-    return known;
+    return this.#actors.getOrInsertComputed(name, () => new Client(this.clients, name, session));
   }
 
   #others(node: string): string[] {

@@ -55,7 +55,7 @@ export class Wire {
           answeredMs: undefined,
         };
         byFrame.set(frame, sent);
-        if (deadlineMs > 0) this.#open.set(sender, (this.#open.get(sender) ?? new Map()).set(requestId, sent));
+        if (deadlineMs > 0) this.#open.getOrInsertComputed(sender, () => new Map()).set(requestId, sent);
         for (const listener of this.#listeners) listener(sent);
       });
   }

@@ -117,8 +117,7 @@ export class Client {
    * write begins.
    */
   #ownTags(step: WorkloadStep): string[] {
-    const own = this.#own.get(nameOf(step)) ?? { ...NOTHING_HEARD, tags: [] };
-    this.#own.set(nameOf(step), own);
+    const own = this.#own.getOrInsertComputed(nameOf(step), () => ({ ...NOTHING_HEARD, tags: [] }));
     return own.tags;
   }
 

@@ -94,8 +94,7 @@ export class Distortion {
       for (const [name, part] of partsOf(value)) this.#remember(placeOf(place, value, name), part);
       return;
     }
-    const seen = this.#seen.get(place) ?? [];
-    this.#seen.set(place, seen);
+    const seen = this.#seen.getOrInsert(place, []);
     const copy = value instanceof Uint8Array ? value.slice() : value;
     if (seen.length < REMEMBERED) seen.push(copy);
     else seen[this.rng.below(REMEMBERED)] = copy;

@@ -10,7 +10,7 @@ export class OwnersSoFar {
     this.#versions.add(ring.version);
     for (let partition = 0; partition < ring.partitions; partition++) {
       for (const name of ring.owners(partition))
-        this.#partitions.set(name, (this.#partitions.get(name) ?? new Set<number>()).add(partition));
+        this.#partitions.getOrInsertComputed(name, () => new Set()).add(partition);
     }
   }
 

@@ -186,8 +186,7 @@ export class SimulatedWorld implements World {
   }
 
   keyOf(bucket: string, key: string): KeyId {
-    const keys = this.#keys.get(bucket) ?? new Map<string, KeyId>();
-    this.#keys.set(bucket, keys);
+    const keys = this.#keys.getOrInsertComputed(bucket, () => new Map());
     const known = keys.get(key);
     if (known !== undefined) return known;
     const made = keyIdOf(

@@ -14,8 +14,7 @@ export function expectEntries({ expected }: KeyIndex, { words, length }: EntryLi
     const partitionAndKind = words[at + listed.partitionAndKind] as number;
     if ((partitionAndKind & 0xffff) !== kinds.put) continue;
     const group = (words[at + listed.hashHigh] as number) >>> 16;
-    let counts = expected.get(partitionAndKind >>> 16);
-    if (counts === undefined) expected.set(partitionAndKind >>> 16, (counts = new Map()));
+    const counts = expected.getOrInsertComputed(partitionAndKind >>> 16, () => new Map());
     counts.set(group, (counts.get(group) ?? 0) + 1);
   }
 }

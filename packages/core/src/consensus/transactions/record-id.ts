@@ -7,8 +7,7 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";
 
 export function recordIdOf(primitives: Primitives, name: Uint8Array): Uint8Array {
-  const hex = Array.from(name, (byte) => byte.toString(16).padStart(2, "0")).join("");
-  return idOf(primitives, SYSTEM_BUCKET, hex, "consistent");
+  return idOf(primitives, SYSTEM_BUCKET, name.toHex(), "consistent");
 }
 
 export function isRecordId(primitives: Primitives, id: Uint8Array): boolean {

@@ -58,8 +58,7 @@ export class Admission {
     const tooOld = oldJoinerRefusal(join);
     if (tooOld !== undefined) return reply(refused(tooOld));
     const joiner = `${join.name}/${join.instance}/${token}`;
-    const replies = this.#waiting.get(joiner) ?? [];
-    this.#waiting.set(joiner, replies);
+    const replies = this.#waiting.getOrInsert(joiner, []);
     if (replies.push(reply) > 1) return;
     this.#options.requests.run(this.#admit(join, token), (outcome) => {
       this.#waiting.delete(joiner);

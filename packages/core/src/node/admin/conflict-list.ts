@@ -81,7 +81,7 @@ function totalOf(
       sums.set(partition, count + (sums.get(partition) ?? 0));
     for (const [partition, sum] of sums) highest.set(partition, Math.max(sum, highest.get(partition) ?? 0));
   }
-  return [...highest.values()].reduce((sum, count) => sum + count, 0);
+  return highest.values().reduce((sum, count) => sum + count, 0);
 }
 
 function viewOf(primitives: Primitives, entry: ConflictEntry): ConflictView {

@@ -50,15 +50,14 @@ export class Overview {
     const replies = yield* this.#askInventories(timeoutMs);
     const counts = new Map<string, number[]>(buckets.configured().map((name) => [name, []]));
     const answered = new Set<string>();
-    const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
+    const hasWhole = replies.values().some((said) => said.kind === "inventoried" && !said.isPartial);
     for (const [member, inventory] of replies) {
       if (inventory.kind !== "inventoried") continue;
       // After a start, a member needs time to count its keys. Ignore its partial counts, which would lower the total,
       // unless no member has finished counting. The names of its buckets are used in any case.
       const isUsed = !hasWhole || !inventory.isPartial;
       if (isUsed) answered.add(member);
-      for (const { name, keys } of inventory.buckets)
-        counts.set(name, [...(counts.get(name) ?? []), isUsed ? keys : 0]);
+      for (const { name, keys } of inventory.buckets) counts.getOrInsert(name, []).push(isUsed ? keys : 0);
     }
     counts.delete(SYSTEM_BUCKET);
     const copies = Array.from(

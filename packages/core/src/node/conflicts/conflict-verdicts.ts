@@ -209,9 +209,9 @@ export class ConflictVerdicts {
   #tagOf({ entry, open, conflict }: Disputed): number {
     const { primitives } = this.node;
     const rules = this.#rulesOf(open);
-    let seed = this.#seeds.get(rules);
-    if (seed === undefined)
-      this.#seeds.set(rules, (seed = primitives.hash64(bytesOfText(JSON.stringify(rules), primitives.text))));
+    const seed = this.#seeds.getOrInsertComputed(rules, () =>
+      primitives.hash64(bytesOfText(JSON.stringify(rules), primitives.text)),
+    );
     return Number(primitives.hash64(entry, seed) >> 12n) + conflict.live;
   }
 }

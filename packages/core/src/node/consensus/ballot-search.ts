@@ -194,7 +194,7 @@ export class BallotSearch {
       // receipts were dropped.
       const earliest = horizons.sort((a, b) => a.atMs - b.atMs).slice(0, Math.max(0, needed - whole));
       const replies = { receipts, horizons: earliest };
-      if (!settles(replies) && [...open].some((other) => owners.seemsAlive(other))) return;
+      if (!settles(replies) && open.values().some((other) => owners.seemsAlive(other))) return;
       open.clear();
       done(replies);
     };

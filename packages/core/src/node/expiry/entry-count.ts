@@ -96,8 +96,7 @@ export class EntryCount {
     const { partition, traits: bits } = open ?? dueIn(entry);
     if (bits === 0) return;
     const bucket = this.#names.countedAs(open?.id ?? idInDue(entry));
-    const counts = partitions.get(partition) ?? new Counts();
-    partitions.set(partition, counts);
+    const counts = partitions.getOrInsertComputed(partition, () => new Counts());
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
     if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
     // Update the bucket's three counts of keys with concurrent versions:

@@ -139,7 +139,7 @@ export class OutageLog {
     // The outage ends when all hints for the member that is back have been delivered. But the other members report only
     // their total number of hints, which stays above zero while any further member is down. In that case only this
     // node's own hints are waited for.
-    const isOtherAway = [...this.#outages.values()].some(({ backAtMs }) => backAtMs === undefined);
+    const isOtherAway = this.#outages.values().some(({ backAtMs }) => backAtMs === undefined);
     if (pending > 0 || (elsewhere > 0 && !isOtherAway)) return;
     this.#outages.delete(name);
     environment.log("info", "member has what it missed", {

@@ -174,7 +174,7 @@ export class Exchange {
     const nowMs = this.options.environment.clock.monotonicMs();
     if (nowMs - channel.heardAtMs > NOTICED_MS)
       return `the other site has been silent for ${durationText(nowMs - channel.heardAtMs)}; the connection may be lost`;
-    if ([...channel.claimsSinceMs.values()].some((sinceMs) => nowMs - sinceMs > NOTICED_MS))
+    if (channel.claimsSinceMs.values().some((sinceMs) => nowMs - sinceMs > NOTICED_MS))
       return "a batch waits for memory that other slow links are using";
     const rate = pace.bytesPerSecond > 0 ? `, at about ${sizeText(pace.bytesPerSecond)}/s` : "";
     if (large !== undefined && nowMs - large.beganMs > NOTICED_MS)

@@ -266,7 +266,7 @@ export class Links implements LinkApi {
     haltAll(running, halt);
     running.scope.stop();
     for (const room of [this.#options.sendingRoom, this.#options.receivingRoom]) room.forget(running.link.id);
-    if (![...this.#running.values()].some(({ link }) => jobOf(link) === job)) this.#options.jobs.remove(job);
+    if (!this.#running.values().some(({ link }) => jobOf(link) === job)) this.#options.jobs.remove(job);
   }
 
   #tend(link: SiteLink, { handshake, exchange, settings }: Connection): void {
@@ -409,7 +409,7 @@ export class Links implements LinkApi {
     );
     running.dialAtMs = environment.clock.monotonicMs() + pauseMs;
     running.scope.noteFailure(plainText(halt.reason));
-    if ([...running.connections].some(({ exchange }) => exchange?.isFlowing)) return;
+    if (running.connections.values().some(({ exchange }) => exchange?.isFlowing)) return;
     if (reports.view(link).state !== halt.state)
       environment.log("warn", `a link is ${halt.state}`, { link: link.terms.name, reason: halt.reason });
     reports.publish(link, { ...running.unsent, ...halt });

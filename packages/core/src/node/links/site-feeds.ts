@@ -127,7 +127,7 @@ export class SiteFeeds {
    */
   unsaved(): { cursors: Cursor[]; gone: number[] } {
     const { memberTable } = this.options.membership;
-    const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
+    const instances = new Set(this.#saved.values().map(({ instance }) => instance));
     return {
       cursors: this.#progress().flatMap((cursor) => this.#newsOf(cursor) ?? []),
       gone: [...instances].filter((instance) => {

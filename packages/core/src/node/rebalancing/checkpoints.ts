@@ -104,8 +104,7 @@ export class Checkpoints {
 
   #note(checkpoint: Checkpoint): void {
     const { partition, from } = checkpoint;
-    const known = this.#known.get(partition) ?? new Map<string, Checkpoint>();
-    this.#known.set(partition, known.set(from, checkpoint));
+    this.#known.getOrInsertComputed(partition, () => new Map()).set(from, checkpoint);
   }
 }
 

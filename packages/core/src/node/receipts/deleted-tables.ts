@@ -79,7 +79,7 @@ export class DeletedTables {
     const { all } = placements.of(placements.keyOf(question.id).partition);
     const alive = all.filter((name) => name === environment.self || membership.seemsAlive(name));
     peers.gather(alive, question, untilMs, receiptService.find.bind(receiptService, question), (replies) =>
-      done([...replies.values()].some((said) => said.kind === "receipts-reply" && said.receipts.length > 0)),
+      done(replies.values().some((said) => said.kind === "receipts-reply" && said.receipts.length > 0)),
     );
   }
 }

@@ -131,7 +131,7 @@ export class DotSearch {
       const isComplete = whole > placement.reads.length / 2;
       const isAwaited = (name: string): boolean =>
         membership.seemsAlive(name) && !(isComplete && slowMembers.isSlow(name));
-      if (isPatient && [...open].some(isAwaited)) return;
+      if (isPatient && open.values().some(isAwaited)) return;
       isOver = true;
       for (const timer of timers) timer.cancel();
       done({

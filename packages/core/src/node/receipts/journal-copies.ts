@@ -102,8 +102,7 @@ export class JournalCopies {
     const changes = journal.dot.changesIn(partition);
     if (changes === 0) return true;
     const name = `${memberTable.instanceOf(to)} ${partition}`;
-    const sent = this.#sent.get(name) ?? { after: 0, changes: 0, waiting: undefined };
-    this.#sent.set(name, sent);
+    const sent = this.#sent.getOrInsertComputed(name, () => ({ after: 0, changes: 0, waiting: undefined }));
     if (sent.changes === changes) return true;
     return yield* waitFor<boolean>(`${to} to store the deduplication records`, (done) => {
       if (sent.waiting === undefined) scope.start(this.#sendFor([done], to, partition, sent));

@@ -89,7 +89,7 @@ export class NoEffect {
     const hear = (name: string, isKept: boolean): void => {
       open.delete(name);
       if (isKept && placement.all.includes(name)) kept++;
-      if (kept >= copies || ![...open].some((other) => other === self || membership.seemsAlive(other))) end();
+      if (kept >= copies || !open.values().some((other) => other === self || membership.seemsAlive(other))) end();
     };
     for (const name of Array.from(open)) {
       if (name === self) journalCopies.add(key.partition, excerpt, (isKept) => hear(name, isKept));

@@ -27,8 +27,7 @@ export class RecentSearches {
   constructor(private readonly primitives: Pick<Primitives, "hash64">) {}
 
   note(member: string, key: KeyId, operationIds: readonly Uint8Array[]): void {
-    const ring = this.#rings.get(member) ?? { names: new BigUint64Array(SEARCHES_KEPT), next: 0 };
-    this.#rings.set(member, ring);
+    const ring = this.#rings.getOrInsertComputed(member, () => ({ names: new BigUint64Array(SEARCHES_KEPT), next: 0 }));
     for (const id of operationIds) {
       ring.names[ring.next] = this.primitives.hash64(id, key.hash);
       ring.next = (ring.next + 1) % SEARCHES_KEPT;

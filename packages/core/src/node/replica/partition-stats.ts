@@ -188,7 +188,7 @@ export class PartitionStats {
   /** Whether this node has, or may have, a live key. Undefined until it has counted all of its `partitions`. */
   hasKeys(partitions: number): boolean | undefined {
     if (this.#tallies.size < partitions) return undefined;
-    return this.liveKeys(() => true) > 0 || [...this.#tallies.values()].some(({ hasDamage }) => hasDamage);
+    return this.liveKeys(() => true) > 0 || this.#tallies.values().some(({ hasDamage }) => hasDamage);
   }
 
   /** The number of live keys in the partitions for which `owned` returns true. */

@@ -92,7 +92,7 @@ export class Account {
     }
     for (const [client, { open, closedAtMs }] of this.clients)
       if (open === 0 && closedAtMs <= nowMs - PRESENT_MS) this.clients.delete(client);
-    const holdsAny = [...this.#held.values()].some((held) => held > 0);
+    const holdsAny = this.#held.values().some((held) => held > 0);
     return holdsAny || this.usedAtMs > nowMs - PRESENT_MS || !this.reads.isIdle || !this.writes.isIdle;
   }
 }

@@ -235,9 +235,7 @@ export class UserShares implements Shares {
 
   #accountOf({ name }: Caller): Account {
     const { clock } = this.#environment;
-    let account = this.#accounts.get(name);
-    if (account === undefined)
-      this.#accounts.set(name, (account = new Account(clock, () => this.#accounts.size === 1)));
+    const account = this.#accounts.getOrInsertComputed(name, () => new Account(clock, () => this.#accounts.size === 1));
     account.usedAtMs = clock.monotonicMs();
     if (this.#stopped === undefined) this.#cancelSweep ??= clock.after(SWEEP_MS, () => this.#sweep());
     return account;

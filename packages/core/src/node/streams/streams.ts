@@ -77,8 +77,10 @@ export class Streams implements Outboxes, StreamAccess {
    */
   handle({ shard, floor, entries }: Append, answer: (reply: Message) => void): void {
     const batch = { floor, entries: readEntries(new Reader(this.#options.environment.primitives.text, entries)) };
-    const appender = this.#appenders.get(shard) ?? new Appender(new ShardPages(this.#options, shard));
-    this.#appenders.set(shard, appender);
+    const appender = this.#appenders.getOrInsertComputed(
+      shard,
+      () => new Appender(new ShardPages(this.#options, shard)),
+    );
     appender.append(batch, (outcome) =>
       answer(outcome.ok ? outcome.value : { kind: "failed", failure: outcome.failure }),
     );
@@ -93,7 +95,7 @@ export class Streams implements Outboxes, StreamAccess {
   }
 
   get memoryBytes(): number {
-    return [...this.#publishers.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+    return this.#publishers.values().reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
   /**

@@ -93,7 +93,7 @@ export class ChangeReader {
     if (located.some(({ owners, places }) => places.size < majority(owners.length)))
       return fail("quorum-not-met", "too few replicas of a key have responded; report again");
     for (const { key, places } of located) {
-      if ([...places.values()].some(({ digest }) => digest !== 0n)) continue;
+      if (places.values().some(({ digest }) => digest !== 0n)) continue;
       const number = numberAfter(this.#absent.read.reached, "repeat");
       this.backlog.add(
         this.#absent,
@@ -172,7 +172,7 @@ export class ChangeReader {
     const { majorities } = this.options;
     const asked = keys.map((listed): KeyToRead => {
       const named = this.#namedPlaces(listed).map(([member, { digest }]) => ({ member, digest }));
-      const digests = new Set([...listed.places.values()].map(({ digest }) => digest));
+      const digests = new Set(listed.places.values().map(({ digest }) => digest));
       return { id: listed.key.id, named, expected: digests.size === 1 && named[0] ? named[0].digest : 0n };
     });
     const reads = yield* majorities.read(asked, 2 * feedLimits.batchBytesMax, true);

@@ -231,8 +231,7 @@ export class DueRecords {
     if (expiredByMs === 0) return false;
     const due = expiredByMs === undefined ? found.due : found.stale;
     found.taken.add(hash);
-    const records = due.get(partition) ?? [];
-    due.set(partition, records);
+    const records = due.getOrInsert(partition, []);
     records.push({
       id,
       hash,

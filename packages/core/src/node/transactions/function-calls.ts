@@ -238,9 +238,9 @@ export class FunctionCalls implements Functions {
       steps: [first],
     } = transaction;
     if (token !== undefined || first === undefined) return recordNameOf(intents.environment, token, "functions");
-    const name = this.#names.get(transaction) ?? recordNameBeside(intents.environment, placements, first.id);
-    this.#names.set(transaction, name);
-    return name;
+    return this.#names.getOrInsertComputed(transaction, () =>
+      recordNameBeside(intents.environment, placements, first.id),
+    );
   }
 
   #deadlineAfter(leftMs: number): number {

@@ -58,7 +58,7 @@ export class PositionTexts {
 
   format(scope: WatchScope, { watcher, cursors, broken, awaited }: Position): string {
     const writer = this.#writer;
-    const hasAhead = [...cursors.values()].some((cursor) => aheadOf(cursor).length > 0);
+    const hasAhead = cursors.values().some((cursor) => aheadOf(cursor).length > 0);
     writer.reset();
     writer.u8(hasAhead ? FORMAT_WITH_AHEAD : FORMAT);
     writer.u32(watcher);

@@ -120,14 +120,13 @@ export class TopicRegistrations {
   ) {}
 
   get hasRegistrants(): boolean {
-    return [...this.#registrants.values()].some(({ isEnded }) => !isEnded);
+    return this.#registrants.values().some(({ isEnded }) => !isEnded);
   }
 
   handle(question: Subscribe, { name, instance }: Asker, answer: Answer): void {
     const { clock } = this.options.environment;
     const { step, ownBoot, turn } = question;
-    const registrant = this.#registrants.get(instance) ?? new Registrant(name);
-    this.#registrants.set(instance, registrant);
+    const registrant = this.#registrants.getOrInsertComputed(instance, () => new Registrant(name));
     if ((ownBoot - registrant.ownBoot || turn - registrant.turn) <= 0) return answer(LOST);
     Object.assign(registrant, { ownBoot, turn, askedAtMs: clock.monotonicMs() });
     this.#interrupt(registrant);

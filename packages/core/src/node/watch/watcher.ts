@@ -142,7 +142,7 @@ export class Watcher {
     const isAwaited = (mirror: Mirror): boolean =>
       (this.#cursorIn(mirror) === undefined || mirror.completeAt === 0) &&
       (mirror.member === environment.self || membership.seemsAlive(mirror.member));
-    if (environment.clock.monotonicMs() < this.#patientUntilMs && [...this.watched.mirrors.values()].some(isAwaited))
+    if (environment.clock.monotonicMs() < this.#patientUntilMs && this.watched.mirrors.values().some(isAwaited))
       return true;
     this.#patientUntilMs = 0;
     return false;
@@ -278,7 +278,7 @@ export class Watcher {
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>
       mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;
-    return [...this.watched.mirrors.values()].every(isHeard);
+    return this.watched.mirrors.values().every(isHeard);
   }
 }
 

@@ -45,7 +45,7 @@ export interface LinkOptions {
 }
 
 const isText = (value: unknown): value is string => typeof value === "string";
-const isTexts = (value: unknown): boolean => Array.isArray(value) && [...value].every(isText);
+const isTexts = (value: unknown): boolean => Array.isArray(value) && value.values().every(isText);
 const isFlag = (value: unknown): boolean => value === undefined || typeof value === "boolean";
 const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]";
 

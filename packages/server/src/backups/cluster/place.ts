@@ -230,8 +230,7 @@ export class Place implements Catalogs {
     if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
     // The oldest catalog format has no checksum of a file after encryption, so only its size can be checked.
     if (known === undefined) return undefined;
-    const checksum = this.#checksums.get(stored) ?? this.#checksumOf(stored);
-    this.#checksums.set(stored, checksum);
+    const checksum = this.#checksums.getOrInsertComputed(stored, () => this.#checksumOf(stored));
     try {
       return (await checksum) === known.sha256 ? undefined : `${stored} is damaged`;
     } catch (error) {

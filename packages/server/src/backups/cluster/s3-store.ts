@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdtemp, open, rm } from "node:fs/promises";
+import { mkdtempDisposable, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -68,29 +68,25 @@ export class S3Store implements BackupStore {
   }
 
   async put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void> {
-    const folder = await mkdtemp(join(tmpdir(), "kvorum-upload-")).catch(refuseTemporary);
-    try {
-      const path = join(folder, "file");
-      const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
-      await this.#send("PUT", name, async (client) => {
-        const body = createReadStream(path);
-        // An S3 bucket with Object Lock refuses uploads that have no checksum, such as `ContentMD5`.
-        const about = { ContentLength: bytes, ContentMD5: md5, ContentType: "application/octet-stream" };
-        const command = new PutObjectCommand({ ...this.#object(name), ...about, Body: body });
-        // With the header `x-amz-content-sha256`, the request's signature covers its body, which the policy of the S3
-        // bucket may require.
-        command.middlewareStack.add(
-          (next) => (args) => {
-            (args.request as { headers: Record<string, string> }).headers["x-amz-content-sha256"] = sha256;
-            return next(args);
-          },
-          { step: "build" },
-        );
-        return await client.send(command).finally(() => body.destroy());
-      });
-    } finally {
-      await rm(folder, { recursive: true, force: true });
-    }
+    await using folder = await mkdtempDisposable(join(tmpdir(), "kvorum-upload-")).catch(refuseTemporary);
+    const path = join(folder.path, "file");
+    const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
+    await this.#send("PUT", name, async (client) => {
+      const body = createReadStream(path);
+      // An S3 bucket with Object Lock refuses uploads that have no checksum, such as `ContentMD5`.
+      const about = { ContentLength: bytes, ContentMD5: md5, ContentType: "application/octet-stream" };
+      const command = new PutObjectCommand({ ...this.#object(name), ...about, Body: body });
+      // With the header `x-amz-content-sha256`, the request's signature covers its body, which the policy of the S3
+      // bucket may require.
+      command.middlewareStack.add(
+        (next) => (args) => {
+          (args.request as { headers: Record<string, string> }).headers["x-amz-content-sha256"] = sha256;
+          return next(args);
+        },
+        { step: "build" },
+      );
+      return await client.send(command).finally(() => body.destroy());
+    });
   }
 
   /** Downloads a file. After a broken connection, it requests the remaining bytes of the same version of the file. */
@@ -191,17 +187,13 @@ async function spool(
 ): Promise<{ readonly bytes: number; readonly md5: string; readonly sha256: string }> {
   const md5 = createHash("md5");
   const sha256 = createHash("sha256");
-  const file = await open(path, "wx", PRIVATE_FILE.mode);
-  try {
-    for await (const chunk of contents) {
-      md5.update(chunk);
-      sha256.update(chunk);
-      await file.writeFile(chunk);
-    }
-    return { bytes: (await file.stat()).size, md5: md5.digest("base64"), sha256: sha256.digest("hex") };
-  } finally {
-    await file.close();
+  await using file = await open(path, "wx", PRIVATE_FILE.mode);
+  for await (const chunk of contents) {
+    md5.update(chunk);
+    sha256.update(chunk);
+    await file.writeFile(chunk);
   }
+  return { bytes: (await file.stat()).size, md5: md5.digest("base64"), sha256: sha256.digest("hex") };
 }
 
 /**

@@ -81,11 +81,7 @@ async function receiveFiles(source: AsyncIterable<Uint8Array>, target: string): 
 
 /** Creates a new file, lets `write` fill it, and syncs it to the disk. */
 export async function written(path: string, write: (file: FileHandle) => Promise<void>): Promise<void> {
-  const file = await open(path, "wx", PRIVATE_FILE.mode);
-  try {
-    await write(file);
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, "wx", PRIVATE_FILE.mode);
+  await write(file);
+  await file.datasync();
 }

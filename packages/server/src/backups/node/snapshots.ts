@@ -202,18 +202,14 @@ const INDEX_CHECK_BYTES = 8;
  * digests of their values, so its checksum stands in for the segment, which need not be read.
  */
 async function idOf(name: string, bytes: number, index: string): Promise<string> {
-  const file = await open(index);
-  try {
-    const { size } = await file.stat();
-    const ends = Buffer.alloc(INDEX_HEAD_BYTES + INDEX_CHECK_BYTES);
-    await file.read(ends, 0, INDEX_HEAD_BYTES, 0);
-    await file.read(ends, INDEX_HEAD_BYTES, INDEX_CHECK_BYTES, Math.max(0, size - INDEX_CHECK_BYTES));
-    return createHash("sha256")
-      .update(`${name} ${bytes} `)
-      .update(ends)
-      .digest("hex")
-      .slice(0, 2 * ID_BYTES);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(index);
+  const { size } = await file.stat();
+  const ends = Buffer.alloc(INDEX_HEAD_BYTES + INDEX_CHECK_BYTES);
+  await file.read(ends, 0, INDEX_HEAD_BYTES, 0);
+  await file.read(ends, INDEX_HEAD_BYTES, INDEX_CHECK_BYTES, Math.max(0, size - INDEX_CHECK_BYTES));
+  return createHash("sha256")
+    .update(`${name} ${bytes} `)
+    .update(ends)
+    .digest("hex")
+    .slice(0, 2 * ID_BYTES);
 }

@@ -72,7 +72,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .argument(
       "[file]",
       'JSON Lines of {"key","sort"?,"value"}, a JSON array, CSV, TSV or a DynamoDB export, optionally ' +
-        "gzipped; use - for stdin",
+        "compressed with gzip or zstd; use - for stdin",
     )
     .option(
       "--key <field>",

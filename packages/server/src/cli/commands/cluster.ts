@@ -62,7 +62,7 @@ async function showRing(cli: Cli, options: ClientOptions): Promise<void> {
     const byOwners = new Map<string, number[]>();
     for (const { partition, owners } of ring.partitions) {
       const names = owners.map(printable).join(" ");
-      byOwners.set(names, [...(byOwners.get(names) ?? []), partition]);
+      byOwners.getOrInsert(names, []).push(partition);
     }
     const rows = [...byOwners].map(([names, partitions]) => [names, partitions.length, rangesOf(partitions)] as const);
     await cli.print(columns(cli.colours, ["owners", "count", "partitions"], rows));

@@ -106,7 +106,7 @@ function comparison({ replicas, agree: ownersAgree }: Explanation): readonly str
   }
   const holders = new Map<string, string[]>();
   for (const { node, siblings } of answered) {
-    for (const { dot } of siblings) holders.set(dot, [...(holders.get(dot) ?? []), node]);
+    for (const { dot } of siblings) holders.getOrInsert(dot, []).push(node);
   }
   const differences = answered.flatMap((replica) => difference(replica, holders));
   return [

@@ -204,7 +204,7 @@ export class Differences {
     const letters = excerpt(parts).flatMap(({ text, differs }) =>
       Array.from(printable(text), (letter) => ({ text: letter, differs })),
     );
-    const needsMarks = !colours.isColorSupported && letters.some(({ differs }) => !differs);
+    const needsMarks = !colours.isOn && letters.some(({ differs }) => !differs);
     const colour = colourOf(at ?? 0, colours);
     const rows = wrapped(letters, Math.max(20, width - margin.length)).flatMap((row, place) => {
       const runs = joined(row);

@@ -39,6 +39,6 @@ export function shownWith(
   // `isWhole` says whether all versions that the user saw still exist. The context's vector clock is the merge of their
   // clocks. So they do if each of its counters is reached by the clock of a version in `shown`. A version that has been
   // replaced leaves a counter that none of them reaches.
-  const isWhole = [...clock].every(([actor, n]) => shown.some((sibling) => (sibling.clock[actor] ?? 0) >= n));
+  const isWhole = clock.entries().every(([actor, n]) => shown.some((sibling) => (sibling.clock[actor] ?? 0) >= n));
   return { siblings: shown, isWhole };
 }

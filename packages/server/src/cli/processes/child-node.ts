@@ -65,8 +65,8 @@ export class ChildNode {
       detached: true,
     });
     this.#child.stdin.on("error", () => undefined);
-    let announce: (line: string) => void;
-    this.ready = new Promise((resolve) => (announce = resolve));
+    const { promise, resolve: announce } = Promise.withResolvers<string>();
+    this.ready = promise;
     createInterface({ input: this.#child.stdout }).on("line", (line) => {
       if (line.startsWith("ready")) announce(line);
       else onLine(line);

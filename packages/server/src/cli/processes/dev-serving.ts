@@ -36,16 +36,12 @@ async function untilOneServes(
   endMs: number,
   { token, env }: { readonly token: string | undefined; readonly env: Io["env"] | undefined },
 ): Promise<boolean> {
-  const http = new HttpClient(url, { connections: 1, silenceMs: SILENCE_MS, token });
-  try {
-    while (performance.now() < endMs) {
-      if (await serves(new KvorumApi(http), count, env)) return true;
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-    return false;
-  } finally {
-    http.close();
+  using http = new HttpClient(url, { connections: 1, silenceMs: SILENCE_MS, token });
+  while (performance.now() < endMs) {
+    if (await serves(new KvorumApi(http), count, env)) return true;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+  return false;
 }
 
 async function serves(api: KvorumApi, count: number, env: Io["env"] | undefined): Promise<boolean> {

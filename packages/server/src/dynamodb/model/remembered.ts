@@ -5,8 +5,6 @@
 export function remembered<Of extends object, Derived>(derive: (of: Of) => Derived): (of: Of) => Derived {
   const known = new WeakMap<Of, Derived>();
   return (of) => {
-    let derived = known.get(of);
-    if (derived === undefined) known.set(of, (derived = derive(of)));
-    return derived;
+    return known.getOrInsertComputed(of, () => derive(of));
   };
 }

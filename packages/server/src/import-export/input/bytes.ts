@@ -1,9 +1,9 @@
 /**
- * Reads the input of an import as a sequence of buffers (pieces), and decompresses gzip. The first piece is made large,
+ * Reads the input of an import as a sequence of buffers (pieces), and decompresses gzip and zstd. The first piece is made large,
  * so that the input's format can be recognized from it.
  */
 import { pipeline, Readable } from "node:stream";
-import { createGunzip } from "node:zlib";
+import { createGunzip, createZstdDecompress } from "node:zlib";
 import { messageOf } from "../../terminal/exit.js";
 import { InputError } from "./input-error.js";
 
@@ -26,13 +26,18 @@ const PIECE_BYTES = 256 * 1024;
  */
 const PAUSE_MS = 1_000;
 
+/** The compressions that are undone, each with its first bytes in hexadecimal. */
+const packings = [
+  { name: "gzip", begin: "1f8b", unpack: createGunzip },
+  { name: "zstd", begin: "28b52ffd", unpack: createZstdDecompress },
+] as const;
+
 /**
  * The file formats that cannot be imported: a pattern for their first bytes in hexadecimal, and the advice to print.
  */
 const foreign: readonly (readonly [begin: RegExp, what: string])[] = [
   [/^504b0304/, "is a zip file or a spreadsheet: unpack it, or save it as CSV"],
   [/^d0cf11e0/, "is a spreadsheet: save it as CSV"],
-  [/^28b52ffd/, "is packed with zstd: pipe it through zstd -dc"],
   [/^425a683.314159/, "is packed with bzip2: pipe it through bzip2 -dc"],
   [/^fd377a585a00/, "is packed with xz: pipe it through xz -dc"],
   [/^5041523115/, "is a Parquet file: convert it to JSON lines or CSV"],
@@ -51,7 +56,8 @@ export async function* piecesOf(source: AsyncIterable<Buffer>, headBytes = HEAD_
       if (isLast) return;
       for (let each = await (next ?? chunks.next()); each.done !== true; each = await chunks.next()) yield each.value;
     };
-    if (begin.startsWith("1f8b")) return yield* piecesOf(gunzipped(bytes, rest()), headBytes);
+    const packing = packings.find((each) => begin.startsWith(each.begin));
+    if (packing !== undefined) return yield* piecesOf(unpacked(packing, bytes, rest()), headBytes);
     yield { bytes, isLast };
     if (isLast) return;
     for await (const chunk of rest()) yield { bytes: chunk, isLast: false };
@@ -90,7 +96,11 @@ function unlessPaused<T>(work: Promise<T>): Promise<T | undefined> {
   return Promise.race([work, pause]).finally(() => clearTimeout(timer));
 }
 
-async function* gunzipped(head: Buffer, rest: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* unpacked(
+  { name, unpack }: (typeof packings)[number],
+  head: Buffer,
+  rest: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
   const packed = async function* (): AsyncGenerator<Buffer> {
     yield head;
     yield* rest;
@@ -98,8 +108,8 @@ async function* gunzipped(head: Buffer, rest: AsyncIterable<Buffer>): AsyncGener
   try {
     // The callback can ignore errors: an error in any stage of the pipeline also destroys the last stream, whose
     // iteration then throws.
-    yield* pipeline(Readable.from(packed()), createGunzip({ chunkSize: PIECE_BYTES }), () => {});
+    yield* pipeline(Readable.from(packed()), unpack({ chunkSize: PIECE_BYTES }), () => {});
   } catch (error) {
-    throw new InputError(`is a gzip file that is damaged or cut off: ${messageOf(error)}`);
+    throw new InputError(`is a ${name} file that is damaged or cut off: ${messageOf(error)}`);
   }
 }

@@ -5,7 +5,7 @@
  * pass finds only errors in the compression and the text encoding.
  */
 import { createReadStream } from "node:fs";
-import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";
+import { mkdtempDisposable, open, type FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -65,10 +65,6 @@ export async function* readChecked(
  * process is killed.
  */
 async function temporaryFile(): Promise<FileHandle> {
-  const folder = await mkdtemp(join(tmpdir(), "kvorum-import-"));
-  try {
-    return await open(join(folder, "input"), "w+");
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), "kvorum-import-"));
+  return await open(join(folder.path, "input"), "w+");
 }

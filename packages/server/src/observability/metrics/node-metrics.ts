@@ -108,8 +108,7 @@ export class NodeMetrics {
    * number of time series is limited.
    */
   observe(operation: Operation, result: string, seconds: number): void {
-    let results = this.answers.get(operation);
-    if (results === undefined) this.answers.set(operation, (results = new Map()));
+    const results = this.answers.getOrInsertComputed(operation, () => new Map());
     results.set(result, (results.get(result) ?? 0) + 1);
     this.seconds.observe(seconds, operation);
   }

@@ -38,7 +38,7 @@ export async function beginServing(
   apis.startTableJobs();
   const { built, end } = watchBuild(node, systemClock, log);
   shutdown.background.defer(end);
-  const refused = await Promise.race([readyOrLate(node), fatal.received]);
+  const refused = await Promise.race([readyOrLate(node), fatal.promise]);
   if (refused instanceof Error) throw refused;
   log("info", "started", { version, ...whereabouts, data: folder.path, memory: formatSize(memory.budgetBytes) });
   return { built };

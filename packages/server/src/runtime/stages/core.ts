@@ -12,7 +12,6 @@ import { markLeft } from "../../storage/data-folder/left.js";
 import { writeMemberKey } from "../../storage/data-folder/member-key.js";
 import { bound, refuseTaken } from "../addresses.js";
 import { settingsOf } from "../core-settings.js";
-import { Signal } from "../promises.js";
 import type { Adapters } from "./adapters.js";
 import type { Startup } from "./prepare.js";
 
@@ -38,8 +37,8 @@ export async function startCore(startup: Startup, adapters: Adapters): Promise<C
   const { scratch } = config;
   const catalog = new Catalog();
   logUnprovided(catalog, config.dynamodbProvided ?? [], log);
-  const composed = new Signal<Pick<Core, "node" | "begin">>();
-  const departed = new Signal<"departed">();
+  const composed = Promise.withResolvers<Pick<Core, "node" | "begin">>();
+  const departed = Promise.withResolvers<"departed">();
   let hasDeparted = false;
   const dismissClients = (done: () => void): (() => void) => {
     log("info", "leaving as soon as clients have gone to other nodes", {});
@@ -80,13 +79,13 @@ export async function startCore(startup: Startup, adapters: Adapters): Promise<C
       // A cluster backup asks all members to take a snapshot at one moment, and then downloads each over HTTP. So a
       // member that serves no HTTP takes none.
       if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
-      composed.send({ node, begin });
+      composed.resolve({ node, begin });
     },
     onFatal: adapters.onFatal,
     dismissClients: config.drainMs > 0 ? dismissClients : undefined,
     onDeparted: () => {
       hasDeparted = true;
-      void markLeft(folder.path, log).then(() => departed.send("departed"));
+      void markLeft(folder.path, log).then(() => departed.resolve("departed"));
     },
   });
   late.starter = starter;
@@ -95,11 +94,11 @@ export async function startCore(startup: Startup, adapters: Adapters): Promise<C
   const peer = config.listen && (await bound(config.listen, "listen", (host, port) => tcp.listen(host, port)));
   for (const setting of ["http", "dynamodb"] as const) await refuseTaken(config[setting], setting);
   starter.start();
-  const first = await Promise.race([composed.received, fatal.received]);
+  const first = await Promise.race([composed.promise, fatal.promise]);
   if (first instanceof Error) throw first;
   const { node, begin } = first;
   late.node = node;
   node.observeRequests(spanObserver(config.name, primitives));
   const access = starter.access as Access;
-  return { node, access, catalog, peer, begin, departed: departed.received, hasDeparted: () => hasDeparted };
+  return { node, access, catalog, peer, begin, departed: departed.promise, hasDeparted: () => hasDeparted };
 }

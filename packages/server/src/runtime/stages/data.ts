@@ -83,7 +83,7 @@ export async function watchData(startup: Startup, { folder, store: { stats } }: 
   const onGone = (): void => {
     const detail = goneText(folder.path);
     log("error", detail);
-    fatal.send(new StorageError(detail));
+    fatal.resolve(new StorageError(detail));
   };
   const folderWatch = watchFolder(folder, onGone);
   shutdown.background.defer(folderWatch.end);
@@ -97,7 +97,7 @@ export async function watchData(startup: Startup, { folder, store: { stats } }: 
       const send = async (gone: boolean): Promise<void> => {
         if (gone) return onGone();
         const denied = kind === "storage" ? await deniedIn(folder.storagePath) : undefined;
-        fatal.send(errorOf(kind, denied?.message ?? reason, folder.path));
+        fatal.resolve(errorOf(kind, denied?.message ?? reason, folder.path));
       };
       void folderWatch.isGone().then(send);
     },

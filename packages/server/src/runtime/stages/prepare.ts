@@ -9,7 +9,6 @@ import { availableMemory, checkMemory, defaultMemory } from "../../config/memory
 import { Certificates } from "../../network/tls/certificates.js";
 import { SlowRequests } from "../../observability/traffic/slow-requests.js";
 import { loadEngine, type OpenStorage } from "../../storage/open-storage.js";
-import { Signal } from "../promises.js";
 import type { RunConfig } from "../running-node.js";
 import type { Shutdown } from "./shutdown.js";
 
@@ -31,7 +30,7 @@ export interface Startup {
    */
   readonly primitives: Primitives;
   /** Resolves with the first error after which the node cannot continue. */
-  readonly fatal: Signal<Error>;
+  readonly fatal: PromiseWithResolvers<Error>;
   readonly late: Late;
 }
 
@@ -79,7 +78,7 @@ export async function prepare(config: RunConfig, plainLog: Log, shutdown: Shutdo
     openStorage,
     certificates,
     primitives: { ...(await createPrimitives()), mergeText, schemas: schemaValidator },
-    fatal: new Signal<Error>(),
+    fatal: Promise.withResolvers<Error>(),
     late: new Late(),
   };
 }

@@ -22,7 +22,7 @@ export interface DataFolderOptions {
   readonly createdBy: string;
 }
 
-export interface DataFolder {
+export interface DataFolder extends AsyncDisposable {
   readonly path: string;
   /** The folder for the storage engine's files. */
   readonly storagePath: string;
@@ -67,7 +67,7 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
       // Earlier releases, when run as root, have left files that the service's user cannot open. If this process runs
       // as root, it gives them to the folder's owner.
       keepOwner(storagePath);
-      return { path: folder, storagePath, format, warning, release };
+      return { path: folder, storagePath, format, warning, release, [Symbol.asyncDispose]: release };
     } catch (error) {
       await release();
       throw error;

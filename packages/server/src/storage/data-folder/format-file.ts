@@ -162,19 +162,15 @@ export async function markMigrated(folder: string): Promise<void> {
  */
 async function rewriteFormat(folder: string, format: number, createdBy: string): Promise<void> {
   const text = `${JSON.stringify({ format, engine: (await readFormat(folder))?.engine, createdBy })}\n`;
-  const file = await open(join(folder, FORMAT_FILE), "r+");
-  try {
-    const { size } = await file.stat();
-    if (size < text.length) {
-      await file.write(" ".repeat(text.length - size), size);
-      await file.sync();
-    }
-    await file.write(text.padEnd(size), 0);
+  await using file = await open(join(folder, FORMAT_FILE), "r+");
+  const { size } = await file.stat();
+  if (size < text.length) {
+    await file.write(" ".repeat(text.length - size), size);
     await file.sync();
-    await file.truncate(text.length);
-  } finally {
-    await file.close();
   }
+  await file.write(text.padEnd(size), 0);
+  await file.sync();
+  await file.truncate(text.length);
 }
 
 function parseJson(text: string): unknown {

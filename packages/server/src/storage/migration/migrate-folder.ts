@@ -62,14 +62,10 @@ export async function openMigrated(
  * Brings an existing data folder to the current on-disk format, without starting a node. No node may be running on it.
  */
 export async function migrateFolder(data: string, log: Log, engine: Engine = "log"): Promise<void> {
-  const folder = await openDataFolder(data, { engine, createdBy: "" });
-  try {
-    if (folder.format === FORMAT) return;
-    const { storage } = await openMigrated(folder, await loadEngine(engine), await createPrimitives(), log);
-    await new Promise<void>((done) => storage.close(done));
-  } finally {
-    await folder.release();
-  }
+  await using folder = await openDataFolder(data, { engine, createdBy: "" });
+  if (folder.format === FORMAT) return;
+  const { storage } = await openMigrated(folder, await loadEngine(engine), await createPrimitives(), log);
+  await new Promise<void>((done) => storage.close(done));
 }
 
 /**

@@ -15,16 +15,12 @@ export interface FolderReport extends CheckReport {
  */
 export async function checkFolder(data: string): Promise<FolderReport> {
   const logFolder = await logFolderOf(data);
-  const folder = await openDataFolder(data, { engine: LOG_FOLDER, createdBy: "" });
-  try {
-    const primitives = await createPrimitives();
-    const report = await new Promise<CheckReport | "failed" | "empty">((done) =>
-      run(checkStore(new NodeDisk(logFolder), primitives), done),
-    );
-    if (report === "failed") throw new DataFolderError(`${logFolder} can't be read: see the system's log`);
-    if (report === "empty") throw new DataFolderError(`${logFolder} holds no store`);
-    return { ...report, format: folder.format };
-  } finally {
-    await folder.release();
-  }
+  await using folder = await openDataFolder(data, { engine: LOG_FOLDER, createdBy: "" });
+  const primitives = await createPrimitives();
+  const report = await new Promise<CheckReport | "failed" | "empty">((done) =>
+    run(checkStore(new NodeDisk(logFolder), primitives), done),
+  );
+  if (report === "failed") throw new DataFolderError(`${logFolder} can't be read: see the system's log`);
+  if (report === "empty") throw new DataFolderError(`${logFolder} holds no store`);
+  return { ...report, format: folder.format };
 }

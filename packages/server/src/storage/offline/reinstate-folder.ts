@@ -32,17 +32,13 @@ export async function reinstateFolder(data: string, log: Log = () => {}): Promis
   const engine = engines.find((each) => each === format?.engine);
   if (engine === undefined) throw new DataFolderError(`${path} is not a Kvorum data directory`);
   const openStorage = await loadEngine(engine);
-  const folder = await openDataFolder(path, { engine, createdBy: `kvorum ${version}` });
-  try {
-    const primitives = await createPrimitives();
-    const { storage } = await openMigrated(folder, openStorage, primitives, log);
-    const result = await new Promise<Reinstated | StorageError | "fine" | "unreadable">((done) =>
-      reinstate(primitives, storage, systemClock.wallMs(), done),
-    );
-    await new Promise<void>((done) => storage.close(done));
-    if (typeof result === "object" || result === "fine") return result;
-    throw new DataFolderError(`${path} stays as it was: ${problems[result]}`);
-  } finally {
-    await folder.release();
-  }
+  await using folder = await openDataFolder(path, { engine, createdBy: `kvorum ${version}` });
+  const primitives = await createPrimitives();
+  const { storage } = await openMigrated(folder, openStorage, primitives, log);
+  const result = await new Promise<Reinstated | StorageError | "fine" | "unreadable">((done) =>
+    reinstate(primitives, storage, systemClock.wallMs(), done),
+  );
+  await new Promise<void>((done) => storage.close(done));
+  if (typeof result === "object" || result === "fine") return result;
+  throw new DataFolderError(`${path} stays as it was: ${problems[result]}`);
 }

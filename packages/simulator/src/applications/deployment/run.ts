@@ -217,7 +217,7 @@ class Deployment {
   async #rest(): Promise<void> {
     const { site } = this;
     this.waitsFor = "the cluster to come to rest";
-    while (!site.settled || ![...this.tallies.keys()].every((key) => isAtRest([site], BUCKET, key)))
+    while (!site.settled || !this.tallies.keys().every((key) => isAtRest([site], BUCKET, key)))
       await sleep(this.world.timeline, 500);
   }
 }

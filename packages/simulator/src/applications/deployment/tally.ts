@@ -57,9 +57,7 @@ export class Tally {
 
   #stepsOf(counter: string): Noted[] {
     const name = counter === "qty" ? "count" : counter;
-    const steps = this.#steps.get(name) ?? [];
-    this.#steps.set(name, steps);
-    return steps;
+    return this.#steps.getOrInsert(name, []);
   }
 }
 

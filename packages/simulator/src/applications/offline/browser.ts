@@ -38,7 +38,7 @@ export class Browser {
 
   /** The documents of all tabs that have a record of unsent changes. */
   get hasUnsent(): boolean {
-    return [...this.#data.keys()].some((key) => key.includes("/unsent/"));
+    return this.#data.keys().some((key) => key.includes("/unsent/"));
   }
 
   /** Evicts the store, and tells the open tabs, as a browser does. */

@@ -83,8 +83,7 @@ export function sightingsOf(calls: readonly Call[]): Sightings {
       const { version, value } = call.told[at] ?? {};
       const writer = writesValue(access) ? call.name : value?.by;
       if (version === undefined || writer === undefined) continue;
-      const ofKey = byKey.get(access.key) ?? new Map<string, Sighting[]>();
-      byKey.set(access.key, ofKey);
+      const ofKey = byKey.getOrInsertComputed(access.key, () => new Map());
       addTo(ofKey, writer, { call, version });
     }
   }

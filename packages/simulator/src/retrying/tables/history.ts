@@ -55,7 +55,7 @@ export class History {
   }
 
   sawSuch(call: Call, key: string, fits: Sight["fits"]): void {
-    this.#sights.set(key, [...(this.#sights.get(key) ?? []), { call, fits }]);
+    this.#sights.getOrInsert(key, []).push({ call, fits });
   }
 
   deleted(call: Call, key: string, before: State): void {

@@ -75,9 +75,7 @@ export class Collections {
 
   item(bucket: Item["bucket"], key: string, sort: string): Item {
     const name = `${bucket}/${key}/${sort}`;
-    const item = this.#items.get(name) ?? { bucket, key, sort, writes: [], context: new Uint8Array() };
-    this.#items.set(name, item);
-    return item;
+    return this.#items.getOrInsertComputed(name, () => ({ bucket, key, sort, writes: [], context: new Uint8Array() }));
   }
 
   keyOf({ bucket, key, sort }: Pick<Item, "bucket" | "key" | "sort">): KeyId {

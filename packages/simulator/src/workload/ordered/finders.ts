@@ -103,8 +103,7 @@ export class Finders {
     const { library } = this;
     const [node] = this.#drawNodes(rng);
     if (node === undefined) return;
-    const open = this.#open.get(bucket) ?? [];
-    this.#open.set(bucket, open);
+    const open = this.#open.getOrInsert(bucket, []);
     const [known] = rng.chance(0.75) ? open.splice(rng.below(open.length + 1), 1) : [];
     const item = known ?? this.#newItem(bucket, rng.pick(KEYS), name);
     const drawn = drawFields(rng);

@@ -162,8 +162,7 @@ export class Library {
     const { primitives } = this.world;
     const { read } = before;
     const document: Document = { ...fields, step: item.writes.length + 1 };
-    const steps = this.#steps.get(item) ?? [];
-    this.#steps.set(item, steps);
+    const steps = this.#steps.getOrInsert(item, []);
     steps[item.writes.length] = { ...before, edits: [...before.edits, document] };
     // JSON.stringify writes −0 as 0.
     const text = JSON.stringify(document).replace('"n":0,', Object.is(fields.n, -0) ? '"n":-0,' : "$&");

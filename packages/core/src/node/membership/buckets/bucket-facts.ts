@@ -43,7 +43,7 @@ const WITHDRAWN = Uint8Array.of(0);
 
 /** The name of the piece of a schema that this fact holds, if it is one of those. */
 function pieceIn({ entry }: Published): string | undefined {
-  return [...entry.settings.keys()].find(isPiece);
+  return entry.settings.keys().find(isPiece);
 }
 
 export class BucketFacts {
@@ -203,7 +203,7 @@ export class BucketFacts {
     if (before !== undefined && others?.delete(before) && others.size === 0) this.#ofBucket.delete(before.bucket);
     if (now === undefined) this.#all.delete(name);
     else this.#all.set(name, now);
-    if (now?.bucket) this.#ofBucket.set(now.bucket, (this.#ofBucket.get(now.bucket) ?? new Set<Published>()).add(now));
+    if (now?.bucket) this.#ofBucket.getOrInsertComputed(now.bucket, () => new Set()).add(now);
     return { before, now };
   }
 

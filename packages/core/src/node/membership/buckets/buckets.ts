@@ -146,7 +146,7 @@ export class Buckets {
   }
 
   get hasConsistent(): boolean {
-    return [...this.#kinds.values()].some(isConsistentKind);
+    return this.#kinds.values().some(isConsistentKind);
   }
 
   /**
@@ -219,7 +219,7 @@ export class Buckets {
     // bucket, and is not newer than this bound. The key's id does not show which bucket that is, so return the
     // timestamp of the latest deletion of any bucket. Older versions that are about other buckets stay (see
     // `DeletedBuckets.remainsOf`).
-    return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
+    return this.#deletedAt.values().reduce((a, b) => (a > b ? a : b));
   }
 
   /**

@@ -95,7 +95,7 @@ export class StartProof {
    * other process computes the same signature with its own key, it knows that the two run on copies of one directory.
    */
   answerTo(process: number): string {
-    return this.#hashOf(process).reduce((text, byte) => text + byte.toString(16).padStart(2, "0"), "");
+    return this.#hashOf(process).toHex();
   }
 
   /**

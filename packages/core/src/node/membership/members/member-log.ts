@@ -79,8 +79,8 @@ export class MemberLog {
   }
 
   hasLeftByItself(instance: number): boolean {
-    return [...this.#events.values()].some(
-      (event) => event.kind === "removed" && event.instance === instance && event.by === instance,
-    );
+    return this.#events
+      .values()
+      .some((event) => event.kind === "removed" && event.instance === instance && event.by === instance);
   }
 }

@@ -69,7 +69,7 @@ export class AssignmentTable {
     const blocks = new Map<number, PartitionAssignment[]>();
     for (const each of placed) {
       const block = blockOf(each.partition);
-      blocks.set(block, [...(blocks.get(block) ?? []), each]);
+      blocks.getOrInsert(block, []).push(each);
     }
     return [...blocks].map(([block, records]) => encodeBlock(primitives, "owners/", block, records));
   }

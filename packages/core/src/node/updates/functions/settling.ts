@@ -90,7 +90,7 @@ export class Settling {
         if (state !== undefined) all.push(state);
         if (state !== undefined && reply.status === "state" && owners.includes(member)) ofOwners.push(state);
       }
-      const hasAll = ofOwners.length === owners.length && [...replies.values()].every(({ kind }) => kind === "fetched");
+      const hasAll = ofOwners.length === owners.length && replies.values().every(({ kind }) => kind === "fetched");
       if (hasAll)
         return done({
           states: all,

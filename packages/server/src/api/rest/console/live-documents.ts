@@ -81,9 +81,7 @@ function roundSecond(ms: number): number {
 function ringOf(node: NodeApi): object {
   const places = new Map<string, number>();
   const placeOf = (name: string): number => {
-    const place = places.get(name) ?? places.size;
-    places.set(name, place);
-    return place;
+    return places.getOrInsertComputed(name, () => places.size);
   };
   const owners = node.ringView().partitions.map((partition) => partition.owners.map(placeOf));
   return { members: [...places.keys()], owners };

@@ -34,9 +34,7 @@ const merged: Record<MergedForm, WeakMap<KeyChange, Promise<Printed>>> = {
 };
 
 export function changeJson(primitives: Primitives, change: KeyChange): ChangeJson {
-  const json = plain.get(change) ?? printed(primitives, change);
-  plain.set(change, json);
-  return json;
+  return plain.getOrInsertComputed(change, () => printed(primitives, change));
 }
 
 /**

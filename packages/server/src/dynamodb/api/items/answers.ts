@@ -58,7 +58,7 @@ export function collectionMetricsByTable(writes: readonly { name: string; write:
   for (const { name, write } of writes) {
     const metrics = collectionMetrics(write);
     if (metrics === undefined || write.rules.action === "check") continue;
-    tables.set(name, (tables.get(name) ?? new Map<string, object>()).set(JSON.stringify(metrics), metrics));
+    tables.getOrInsertComputed(name, () => new Map()).set(JSON.stringify(metrics), metrics);
   }
   return Object.fromEntries([...tables].map(([name, all]) => [name, [...all.values()]]));
 }

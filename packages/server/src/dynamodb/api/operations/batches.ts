@@ -140,7 +140,7 @@ export const batchWriteItem: Operation = async (json, context) => {
     // would send it again as a new call, and it could apply twice. After an error, the SDK retries this same call,
     // which is deduplicated.
     else if (mayHaveRun(context, outcome.reason)) throw outcome.reason;
-    else unprocessed.set(name, [...(unprocessed.get(name) ?? []), request]);
+    else unprocessed.getOrInsert(name, []).push(request);
   }
   return {
     UnprocessedItems: Object.fromEntries(unprocessed),

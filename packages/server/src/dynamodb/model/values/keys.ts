@@ -40,12 +40,11 @@ export function keyValueOf(text: string, type: KeyType): KeyValue {
 
 export const KEY_BYTES_MAX = { hash: PARTITION_KEY_BYTES_MAX, range: SORT_KEY_BYTES_MAX };
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
 /**
  * Whether a string is invalid UTF-16. Such a key is rejected, because UTF-8 encodes all lone surrogates alike, so two
  * different keys would name one item.
  */
-const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && LONE_SURROGATE.test(S);
+const hasLoneSurrogate = ({ S }: KeyValue): boolean => S?.isWellFormed() === false;
 
 /**
  * Whether a value of the right type is allowed in a key: it is not empty, not too long for a partition key or sort key
