@@ -4,6 +4,7 @@
  * pending and no connection is opening.
  */
 import {
+  clusterIdText,
   messagesOfClients,
   sharedLimits,
   SlowPeers,
@@ -14,6 +15,7 @@ import {
   type Primitives,
 } from "@kvorum/core/client";
 import { Call, type Dispatcher } from "./call.js";
+import type { Channel } from "./channel.js";
 import type { Dialer } from "./dialer.js";
 import { ClosedError, ValidationError } from "../base/errors.js";
 import { GrantReview } from "./grant-review.js";
@@ -112,7 +114,7 @@ const askRing: CallRequest<RingCache> = {
   accept: ringOf,
 };
 
-export class ClientSession implements Dispatcher {
+export class ClientSession implements Channel, Dispatcher {
   readonly #clock: Clock;
   readonly #router: Router;
   /**
@@ -214,10 +216,6 @@ export class ClientSession implements Dispatcher {
     }
   }
 
-  /**
-   * Sends a request, and resolves with its result. Rejects if the call fails.
-   * @throws ValidationError for an invalid timeout.
-   */
   ask<T>(question: CallRequest<T>, options: HedgeOptions): Promise<T> {
     const timeoutMs =
       options.timeoutMs === undefined ? (this.#timeoutMs ?? this.defaultTimeoutMs) : checkTimeout(options.timeoutMs);
@@ -260,6 +258,10 @@ export class ClientSession implements Dispatcher {
    */
   get clusterId(): bigint {
     return this.#router.peer.clusterId;
+  }
+
+  get cluster(): string {
+    return clusterIdText(this.clusterId);
   }
 
   /**

@@ -2,23 +2,15 @@
  * Tells which requests may change data. If such a request has reached a node and gets no response, its effect is
  * `unknown` (I73).
  */
-import { isWrite, type Message, type Operation } from "@kvorum/core/client";
+import { isWrite, type Message } from "@kvorum/core/client";
 
-/**
- * The fields of a request that decide whether it writes. The type does not require a whole `Message`, because calls to
- * a node in the same process do not build one.
- */
-export type RequestKind =
-  | { readonly kind: "transact"; readonly operations: readonly Operation[] }
-  | { readonly kind: Exclude<Message["kind"], "transact"> };
-
-export function mayWrite(request: RequestKind): boolean {
+export function mayWrite(request: Message): boolean {
   if (request.kind === "transact") return request.operations.some(isWrite);
   const { kind } = request;
   return kind === "put" || kind === "client-puts" || kind === "delete-subscription" || changesBucket(request);
 }
 
-export function changesBucket({ kind }: RequestKind): boolean {
+export function changesBucket({ kind }: Message): boolean {
   return kind === "client-set-bucket" || kind === "client-delete-bucket";
 }
 

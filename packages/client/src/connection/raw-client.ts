@@ -1,14 +1,13 @@
 /**
  * The client that works with bytes: get, put and delete over the peer protocol. Over TCP, it sends them directly to an
- * owner of the key if it can (Dynamo §6.4). It does not decode values or resolve siblings; the typed client does that
- * on top of it.
+ * owner of the key if it can (Dynamo §6.4). A node in the same process gets the same messages (node-channel.ts). It
+ * does not decode values or resolve siblings; the typed client does that on top of it.
  */
 import {
   documentBytesMax,
   editBytesMax,
   bucketEditProblem,
   bucketProblem,
-  clusterIdText,
   keyIdOf,
   sharedLimits,
   isWrite,
@@ -51,7 +50,7 @@ import { clusterThatMisses } from "./lone-seed.js";
 import type { Key } from "../base/key.js";
 import { createPrimitives, nodeText } from "../base/primitives.js";
 import { ReadResult } from "../base/results/read-result.js";
-import type { RingCache } from "./ring-cache.js";
+import type { Channel } from "./channel.js";
 import { ANY_PARTITION } from "./router.js";
 import { changePageOf, workPageOf } from "../port/change-page.js";
 import type {
@@ -83,14 +82,15 @@ import { ClientState } from "../port/client-state.js";
 
 const SIGNED_OUT_PAUSE_MS = 1_000;
 
-export class RawClient implements Transport {
+export class RawClient<Session extends Channel = ClientSession> implements Transport {
   readonly state = new ClientState();
   /**
    * The client's connections. The field is public so that other modules can send requests that only some programs need,
    * such as those of `kvorum import` and `kvorum export`.
    */
-  readonly session: ClientSession;
-  readonly #gathered: GatheredPuts;
+  readonly session: Session;
+  /** Undefined for a node in the same process, where a batch of puts would save no frames. */
+  readonly #gathered: GatheredPuts | undefined;
   /**
    * The pending puts of `putMany` that went into a batch, one message with many values, by the hash of their key. Later
    * writes of the same key wait for them, to keep their order. These promises never reject.
@@ -109,9 +109,9 @@ export class RawClient implements Transport {
    */
   #signInDueMs = 0;
 
-  private constructor(session: ClientSession) {
+  constructor(session: Session) {
     this.session = session;
-    this.#gathered = new GatheredPuts(session);
+    this.#gathered = session instanceof ClientSession ? new GatheredPuts(session) : undefined;
   }
 
   /**
@@ -190,8 +190,9 @@ export class RawClient implements Transport {
       this.checkSize(value, options.document && Infinity);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
-      const mayGather = options.group && !this.session.isWriting(writtenKeyOf(hash)) && !this.#batched.has(hash);
-      const gathered = mayGather ? this.#gathered.add(bucket, address, value, options) : undefined;
+      const mayGather =
+        options.group && this.#gathered?.session.isWriting(writtenKeyOf(hash)) === false && !this.#batched.has(hash);
+      const gathered = mayGather ? this.#gathered?.add(bucket, address, value, options) : undefined;
       if (gathered === undefined) return this.#write(address, write, options);
       const deadline = this.#deadline(options);
       const writing = gathered.then(
@@ -370,7 +371,7 @@ export class RawClient implements Transport {
   }
 
   get cluster(): string {
-    return clusterIdText(this.session.clusterId);
+    return this.session.cluster;
   }
 
   get user(): string | undefined {
@@ -390,7 +391,7 @@ export class RawClient implements Transport {
   }
 
   /** The ring that this client uses: the addresses of each partition's owners. */
-  get ring(): RingCache {
+  get ring(): NonNullable<Session["ring"]> {
     const { ring } = this.session;
     if (ring === undefined) throw new KvorumError("unreachable", "no ring is known");
     return ring;
@@ -400,13 +401,13 @@ export class RawClient implements Transport {
    * Requests the ring immediately, and over TCP connects to its members in advance. By itself, the client requests the
    * ring only when a call starts, and only if its copy is old, or a failed request suggests a change.
    */
-  async refreshRing(): Promise<void> {
+  async refreshRing(this: RawClient): Promise<void> {
     await this.session.refreshRing();
     await this.session.warmUp();
   }
 
   /** Closes all connections at once. Calls that are still waiting for a response reject with a ClosedError. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
     return this.session.close();
   }
 

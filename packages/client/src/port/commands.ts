@@ -1,7 +1,4 @@
-/**
- * Converts calls into commands, and responses into results. Both the transport to remote members and the one to a node
- * in this process use these functions.
- */
+/** Converts calls into commands, and responses into results. */
 import {
   asPurging,
   expiresProblem,
@@ -28,9 +25,9 @@ export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 export const NO_CONTEXT = new Uint8Array(0);
 
 /** @throws ValidationError for an invalid bucket, key or sort key. */
-export function checkedKey(bucket: string, named: Key, isOrdered?: boolean): ItemKey {
+export function checkedKey(bucket: string, named: Key): ItemKey {
   const names = itemKeyOf(named);
-  const problem = bucketProblem(bucket) ?? keyNamesProblem(names, isOrdered);
+  const problem = bucketProblem(bucket) ?? keyNamesProblem(names);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return names;
 }

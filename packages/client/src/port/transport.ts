@@ -1,6 +1,6 @@
 /**
- * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP
- * or a WebSocket (raw-client.ts), call a node in the same process (node-transport.ts), or wrap another transport.
+ * The interface on which buckets are built: requests with keys and values as bytes. `RawClient` turns them into the
+ * messages of the peer protocol, and all other implementations wrap another transport.
  */
 import type {
   BucketEdit,

@@ -3,7 +3,6 @@
  */
 import {
   defaultSettings,
-  limits,
   MemoryStorage,
   noNetwork,
   Rng,
@@ -11,12 +10,12 @@ import {
   type Access,
   type Clock,
   type Node,
-  type Primitives,
   type StartOptions,
 } from "@kvorum/core";
 import { nextTurn } from "#platform";
 import type { Dialer } from "../connection/dialer.js";
-import { NodeTransport } from "../transports/node-transport.js";
+import { nodeTransport, type NodeChannelOptions } from "../connection/node-channel.js";
+import type { Transport } from "../port/transport.js";
 import { mergeText } from "../values/merging/text.js";
 import { createPrimitives } from "../base/primitives.js";
 import { systemClock } from "../base/system-clock.js";
@@ -50,9 +49,8 @@ const clockForTests: Clock = {
  * Starts a node in memory, for tests, and resolves with a transport to it once it is ready. Closing the transport stops
  * the node.
  */
-export async function startMemoryNode(clock = clockForTests): Promise<NodeTransport> {
-  const { node, primitives, close } = await memoryNode(clock);
-  return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
+export async function startMemoryNode(clock = clockForTests): Promise<Transport> {
+  return nodeTransport(await memoryNode(clock));
 }
 
 /**
@@ -61,15 +59,16 @@ export async function startMemoryNode(clock = clockForTests): Promise<NodeTransp
  * their grants.
  */
 export interface FakeParts {
-  readonly transport: NodeTransport;
+  readonly transport: Transport;
   readonly dialer: Dialer;
   readonly grantKey: string;
 }
 
 export async function startFakeNode(): Promise<FakeParts> {
-  const { node, starter, primitives, close } = await memoryNode(clockForTests, accessOptions);
+  const memory = await memoryNode(clockForTests, accessOptions);
+  const { starter, primitives } = memory;
   return {
-    transport: new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close }),
+    transport: nodeTransport(memory),
     dialer: dialerOf(starter, primitives),
     grantKey: await addSigner(starter.access as Access, primitives),
   };
@@ -79,12 +78,7 @@ export async function startFakeNode(): Promise<FakeParts> {
 export async function memoryNode(
   clock = clockForTests,
   access?: StartOptions["access"],
-): Promise<{
-  readonly starter: Starter;
-  readonly node: Node;
-  readonly primitives: Primitives;
-  readonly close: () => Promise<void>;
-}> {
+): Promise<NodeChannelOptions & { readonly starter: Starter; readonly node: Node }> {
   const primitives = { ...(await createPrimitives()), mergeText, schemas: schemaValidator };
   const storage = new MemoryStorage(soon);
   const [node, starter] = await new Promise<[Node, Starter]>((resolve, reject) => {
@@ -110,5 +104,5 @@ export async function memoryNode(
     starting.start();
   });
   const close = (): Promise<void> => new Promise((resolve) => node.stop(() => storage.close(resolve)));
-  return { node, starter, primitives, close };
+  return { node, starter, receive: starter.receive.bind(starter), cluster: node.cluster().cluster, primitives, close };
 }

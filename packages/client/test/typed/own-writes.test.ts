@@ -5,11 +5,11 @@ import { bytes, json, resolvers, text, type Kvorum } from "../../src/index.js";
 import { Kvorum as Client } from "../../src/handles/kvorum.js";
 import { systemClock } from "../../src/base/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import type { NodeTransport } from "../../src/transports/node-transport.js";
+import type { Transport } from "../../src/port/transport.js";
 
 const HOUR_MS = 3_600_000;
 
-let node: NodeTransport;
+let node: Transport;
 let one: Kvorum;
 let other: Kvorum;
 const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});

@@ -12,24 +12,23 @@ import {
   type RequestTrace,
 } from "@kvorum/client";
 import { memoryNode } from "../../src/testing/memory-node.js";
-import { NodeTransport } from "../../src/transports/node-transport.js";
+import { nodeTransport } from "../../src/connection/node-channel.js";
 import { fake, rejection } from "./support.js";
 
 const numbers = { codec: json<number>(), resolve: resolvers.max<number>() };
 
 test("the embedded transport takes a bucket's configuration from readBucketConfig, not from the node's memory", async () => {
-  const { node, primitives, close } = await memoryNode();
-  const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
+  const { node, ...memory } = await memoryNode();
+  const transport = nodeTransport({ ...memory, timeoutMs: 60_000 });
   onTestFinished(() => transport.close());
   node.readBucketConfig = (bucket, _, reply) => node.setBucketConfig(bucket, { ttl: 60 }, reply);
   expect(await transport.bucketConfig("b", {})).toMatchObject({ ttl: 60 });
 });
 
 test('closing an embedded node gives the effect "unknown" to the writes that the node has, and to no other call', async () => {
-  const { node, primitives, close } = await memoryNode();
-  const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
-  node.get = node.put = node.transact = node.setBucketConfig = node.deleteBucket = (): void => {};
-  node.subscriptions.serve = (): void => {};
+  const { node, ...memory } = await memoryNode();
+  const transport = nodeTransport({ ...memory, timeoutMs: 60_000 });
+  node.dispatcher.receive = (): void => {};
   const value = new Uint8Array(1);
   const writes = [
     transport.put("b", "k", value, {}),
@@ -49,8 +48,8 @@ test('closing an embedded node gives the effect "unknown" to the writes that the
 });
 
 test("a change of a bucket through an embedded node ends with the call's timeout", async () => {
-  const { node, primitives, close } = await memoryNode();
-  const transport = new NodeTransport({ api: node, primitives, timeoutMs: 60_000, close });
+  const { node, ...memory } = await memoryNode();
+  const transport = nodeTransport({ ...memory, timeoutMs: 60_000 });
   onTestFinished(() => transport.close());
   node.setBucketConfig = node.deleteBucket = (): void => {};
   const time = { timeoutMs: 20 };

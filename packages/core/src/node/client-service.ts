@@ -169,7 +169,11 @@ function statesListed({ keys, states, cursor }: KeyPage): Message {
 }
 
 function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
-  return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
+  // A client in the same process gets this message unencoded, so it must have no further fields.
+  const listed = conflicts.map(({ bucket, key, sort, siblings, since }) => {
+    return { bucket, key, ...(sort !== undefined && { sort }), siblings, since };
+  });
+  return { kind: "client-conflicts-listed", conflicts: listed, cursor: cursor ?? "", total };
 }
 
 /** Builds the response that tells a client a bucket's settings. */

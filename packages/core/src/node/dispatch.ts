@@ -188,7 +188,7 @@ export class Dispatcher {
     if (late !== undefined) return answer(late);
     shares.inTurn<Message>(
       user,
-      { ...work, isInFrame: true, timeoutMs: deadlineMs, hangup: link.hangup },
+      { ...work, isInFrame: link.inProcess === undefined, timeoutMs: deadlineMs, hangup: link.hangup },
       (outcome) => answer(messageOf(outcome)),
       (reply, waitedMs) =>
         this.#take({ requestId, deadlineMs: deadlineMs - waitedMs, message }, link, (said) => reply(ok(said))),
@@ -420,7 +420,7 @@ export class Dispatcher {
       via,
       timeoutMs: deadlineMs,
       explain: command.explain === true,
-      caller: from.name,
+      caller: link.inProcess === undefined ? from.name : undefined,
       hangup: command.kind === "get" ? hangup : undefined,
     });
     const reply = (outcome: Outcome<Message>): void => {
@@ -469,8 +469,8 @@ export class Dispatcher {
   }
 }
 
-function sourceOf({ isWebSocket }: Link): RequestSource {
-  return isWebSocket === true ? "websocket" : "client";
+function sourceOf({ inProcess, isWebSocket }: Link): RequestSource {
+  return inProcess ?? (isWebSocket === true ? "websocket" : "client");
 }
 
 function invalid(message: Message, problem: string): MalformedError {

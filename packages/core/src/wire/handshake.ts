@@ -38,6 +38,11 @@ export interface Remote {
   readonly address?: string | undefined;
   /** Whether the connection is a WebSocket on the HTTP port. */
   readonly isWebSocket?: boolean | undefined;
+  /**
+   * Set if there is no connection: the client runs in the node's process, and hands its messages over unencoded. Its
+   * requests count as coming through this API. `http` is for the simulator, which has no HTTP server.
+   */
+  readonly inProcess?: "embedded" | "http" | undefined;
   /** Lets code register a listener that is called when this connection closes. */
   readonly hangup?: { watch(listener: () => void): unknown } | undefined;
   /** The maximum number of connections that the port on which this one arrived accepts. */

@@ -6,9 +6,6 @@ import { linkOrdersOf, type LinkOptions } from "../api/embedded/link-options.js"
 import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "../config/open-options.js";
 import { declareLinks } from "../api/embedded/declare-links.js";
 import { EmbeddedKvorum } from "../api/embedded/embedded.js";
-import { guardedApi } from "../api/embedded/guarded-api.js";
-import { wordedApi } from "../api/embedded/link-access.js";
-import { sharedApi } from "../api/embedded/shared-api.js";
 import { runNode } from "./run-node.js";
 import type { NodeInProcess } from "./running-node.js";
 
@@ -59,11 +56,10 @@ export async function openNode({
   let onLinkEvent = (): void => {};
   const quiet: Log = (_level, _event, about) => about?.["link"] !== undefined && queueMicrotask(onLinkEvent);
   const node = { ...(await keptAlive(runPatiently(config, log ?? quiet))), token: token?.trim() };
-  const api = wordedApi(guardedApi(sharedApi(node.api, node), node));
-  const kv = new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
+  const kv = new EmbeddedKvorum({ ...node, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
   const access = EmbeddedKvorum.linkAccessOf(kv);
   try {
-    await declareLinks(access, orders, api.cluster().members.length === 1);
+    await declareLinks(access, orders, node.cluster().members.length === 1);
   } catch (error) {
     await kv.close();
     throw error;

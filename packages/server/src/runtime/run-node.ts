@@ -31,11 +31,10 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
     return {
       httpAddress: addressText(apis.http),
       peerAddress: addressText(core.peer),
-      api: adapters.meter.api(node),
+      receive: (envelope, link) => adapters.tcpOptions.handler.receive(envelope, link),
+      cluster: () => node.cluster(),
       access: core.access,
       primitives: adapters.primitives,
-      names: node.names,
-      shares: node.shares,
       links: node.links,
       linkAdmin: node.linkAdmin,
       dynamodbAddress: apis.dynamodb && formatAddress(apis.dynamodb),

@@ -1,5 +1,5 @@
 /** What `runNode` takes, and the node that it returns. */
-import type { EmbeddedApi } from "@kvorum/client/internal";
+import type { Receive } from "@kvorum/client/internal";
 import type { Access, NodeApi, Primitives } from "@kvorum/core";
 import type { Address } from "../config/address.js";
 import type { NodeConfig } from "../config/node-config.js";
@@ -58,10 +58,9 @@ export interface RunningNode {
   readonly departed: Promise<"departed">;
 }
 
-/** A running node as `runNode` returns it. A program that embeds the node calls it through `api`, without a network. */
-export interface NodeInProcess extends RunningNode, Pick<NodeApi, "links" | "linkAdmin" | "shares"> {
-  readonly api: EmbeddedApi;
-  readonly names: NodeApi["names"];
+/** A running node as `runNode` returns it. A program that embeds the node calls it through `receive`, without a network. */
+export interface NodeInProcess extends RunningNode, Pick<NodeApi, "cluster" | "links" | "linkAdmin"> {
+  readonly receive: Receive;
   /** The node's memory budget for caches and buffers (`--memory`). */
   readonly memoryBytes: number;
   readonly access: Access;

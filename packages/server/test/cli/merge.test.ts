@@ -1,11 +1,10 @@
 /** `kvorum resolve --merge` on a real node in memory: the cases that every entrance must merge alike, and what scripts rely on. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { json, resolvers } from "@kvorum/client";
-import { limits } from "@kvorum/core";
 import { mergeCases, typedEntrance, type Entrance } from "../../../../test/support/merge-cases.js";
 import { Kvorum, stackOver } from "../../../client/src/handles/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
-import { NodeTransport } from "../../../client/src/transports/node-transport.js";
+import { nodeTransport } from "../../../client/src/connection/node-channel.js";
 import type { Envelope } from "../../src/rest-client/envelope.js";
 import { serveRest, type Harness } from "../api/rest/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
@@ -13,9 +12,10 @@ import { runCli, type CliRun } from "./run-cli.js";
 let rest: Harness;
 let kv: Kvorum;
 beforeAll(async () => {
-  const { node, primitives, close } = await memoryNode();
+  const memory = await memoryNode();
+  const { node, primitives } = memory;
   rest = await serveRest({}, 0, { node, primitives });
-  const transport = new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
+  const transport = nodeTransport(memory);
   kv = new Kvorum(stackOver(transport, undefined), {});
 });
 afterAll(async () => {

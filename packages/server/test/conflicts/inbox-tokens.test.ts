@@ -1,8 +1,9 @@
 /** A token for one table reaches that table's conflicts at every entrance, and nothing else. */
 import type { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { connect, text } from "@kvorum/client";
+import { limits } from "@kvorum/core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { guardedApi } from "../../src/api/embedded/guarded-api.js";
+import { EmbeddedKvorum } from "../../src/api/embedded/embedded.js";
 import { keyText } from "../../src/dynamodb/model/values/keys.js";
 import { runCli } from "../cli/run-cli.js";
 import { tableInput, useServedNodes } from "../dynamodb/served.js";
@@ -21,6 +22,8 @@ describe("a table with numbers as sort keys, under --auth", () => {
       headers: { authorization: `Bearer ${token}` },
       ...(body && { body: JSON.stringify(body) }),
     });
+  const embedded = (token: string | undefined) =>
+    new EmbeddedKvorum({ ...guarded.nodes[0]!, token, valueBytesMax: limits.valueBytesMax }, {});
   const Key = { pk: S("ada"), sk: N("-4.5") };
   const sort = keyText(Key.sk);
   const tokens: Record<string, string | undefined> = {};
@@ -107,29 +110,19 @@ describe("a table with numbers as sort keys, under --auth", () => {
   });
 
   test("an embedded program with such a token lists the table's keys, and not those of another", async () => {
-    const node = guarded.nodes[0] as (typeof guarded.nodes)[number];
-    const api = guardedApi(node.api, { ...node, token: tokens["clerk"] });
-    const list = (table: string) =>
-      new Promise((resolve) =>
-        api.listKeys({ bucket: buckets[table] as string, prefix: "", limit: 10 }, 5_000, resolve),
-      );
-    expect(await list("orders")).toMatchObject({ ok: true });
-    expect(await list("others")).toMatchObject({ failure: { code: "forbidden" } });
+    const list = (table: string) => embedded(tokens["clerk"]).bucket(buckets[table]!, { codec: text() }).keys().next();
+    expect(await list("orders")).toMatchObject({ value: "ada" });
+    await expect(list("others")).rejects.toMatchObject({ code: "forbidden" });
   });
 
   test("an embedded program with such a token lists the table's conflicts without naming it", async () => {
     await makeConflict("orders");
-    const node = guarded.nodes[0] as (typeof guarded.nodes)[number];
-    const list = (token: string | undefined, more = {}) =>
-      new Promise((resolve) =>
-        guardedApi(node.api, { ...node, token }).listConflicts({ limit: 10, ...more }, 5_000, resolve),
-      );
-    expect(await list(tokens["clerk"])).toMatchObject({ value: { conflicts: [{ bucket: buckets["orders"] }] } });
-    expect(await list(tokens["clerk"], { bucket: buckets["others"] })).toMatchObject({
-      failure: { code: "forbidden" },
-    });
-    expect(await list(tokens["reader"])).toMatchObject({ failure: { code: "forbidden" } });
-    expect(await list("unknown")).toMatchObject({ failure: { code: "unauthorized" } });
+    const list = (token: string | undefined) => Array.fromAsync(embedded(token).conflicts());
+    expect(await list(tokens["clerk"])).toMatchObject([{ bucket: buckets["orders"] }]);
+    const others = embedded(tokens["clerk"]).bucket(buckets["others"]!, { codec: text() });
+    await expect(others.conflicts().next()).rejects.toMatchObject({ code: "forbidden" });
+    await expect(list(tokens["reader"])).rejects.toMatchObject({ code: "forbidden" });
+    await expect(list("unknown")).rejects.toMatchObject({ code: "unauthorized" });
   });
 
   test("an access key for a table has no right on a table that is named like its bucket", async () => {

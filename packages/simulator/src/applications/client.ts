@@ -1,15 +1,14 @@
 /** The typed client that ships, over the simulated network. Only its sockets and its choice of a member are replaced. */
-import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import { Kvorum, nodeTransport, stackOver, type Receive } from "@kvorum/client/internal";
 import {
   fail,
-  keyIdOf,
   limits,
-  ok,
   type ClientWatch,
+  type Envelope,
   type GetCommand,
-  type Node,
+  type Link,
+  type Message,
   type PutCommand,
-  type Reply,
 } from "@kvorum/core";
 import type { Site } from "../sites/site.js";
 
@@ -49,65 +48,46 @@ export function transportAt({ name, site, reach, knowsRing, mishap }: Seat): Ret
     return members.find((member) => site.nowMs - (failedAtMs.get(member) ?? -Infinity) > SHUNNED_MS) ?? members[0];
   };
 
-  const send = (timeoutMs: number, command: GetCommand | PutCommand | ClientWatch, reply: Reply<unknown>): void => {
+  const send = (timeoutMs: number, command: GetCommand | PutCommand | ClientWatch, reply: Answer): void => {
     const trouble = mishap?.(command.kind === "put" ? command : undefined);
-    if (typeof trouble === "object") return reply(trouble);
+    if (typeof trouble === "object") return reply(failed(trouble));
     const member = choose("id" in command ? command.id : undefined);
-    if (member === undefined) return reply(fail("stopping", "no member is in reach"));
+    if (member === undefined) return reply(failed(fail("stopping", "no member is in reach")));
     site.request(name, member, command, Math.ceil(timeoutMs), (response) => {
       const answer = trouble === "lost-response" ? undefined : response;
-      if (answer !== undefined && answer.kind !== "failed") return reply(ok(answer));
+      if (answer !== undefined && answer.kind !== "failed") return reply(answer);
       if (answer?.failure.code !== "condition-failed") failedAtMs.set(member, site.nowMs);
       const effect = command.kind === "put" ? "unknown" : "none";
-      reply(answer ? { ok: false, failure: answer.failure } : fail("stopping", `${member} has not answered`, effect));
+      reply(answer ?? failed(fail("stopping", `${member} has not answered`, effect)));
     });
   };
 
   /** Settings and lists go straight to a member in reach, which may die before it answers. */
-  const ask = <T>(reply: Reply<T>, question: (node: Node, reply: Reply<T>) => void): void => {
+  const ask = (envelope: Envelope, link: Link, reply: Answer): void => {
+    const trouble = envelope.message.kind === "client-range" ? mishap?.(undefined) : undefined;
+    if (typeof trouble === "object") return reply(failed(trouble));
     const member = choose();
-    if (member === undefined) return reply(fail("stopping", "no member is in reach"));
+    if (member === undefined) return reply(failed(fail("stopping", "no member is in reach")));
     const { node, process } = site.member(member);
-    const silence = fail("stopping", `${member} has not answered`, "unknown");
+    const silence = failed(fail("stopping", `${member} has not answered`, "unknown"));
     const cancel = site.timeline.after(SILENCE_MS, () => reply(silence));
-    process?.run(() => question(node as Node, (outcome) => (cancel(), reply(outcome))));
+    const answered: Link["reply"] = (_, answer) => (cancel(), reply(answer));
+    process?.run(() => node?.dispatcher.receive(envelope, { ...link, reply: answered }));
   };
 
-  const direct: Pick<Node, "readBucketConfig" | "setBucketConfig" | "find"> & {
-    ranges: Pick<Node["ranges"], "scan" | "range">;
-  } = {
-    readBucketConfig: (bucket, timeoutMs, reply) =>
-      ask(reply, (node, done) => node.readBucketConfig(bucket, timeoutMs, done)),
-    setBucketConfig: (bucket, edit, reply, requester) =>
-      ask(reply, (node, done) => node.setBucketConfig(bucket, edit, done, requester)),
-    find: (query, options, reply) => ask(reply, (node, done) => node.find(query, options, done)),
-    ranges: {
-      scan: (query, options, reply) => ask(reply, (node, done) => node.ranges.scan(query, options, done)),
-      range: (query, options, reply) => {
-        const trouble = mishap?.(undefined);
-        if (typeof trouble === "object") return reply(trouble);
-        ask(reply, (node, done) => node.ranges.range(query, options, done));
-      },
-    },
+  const receive: Receive = (envelope, link) => {
+    const { requestId, deadlineMs, message } = envelope;
+    const reply: Answer = (answer) => link.reply(requestId, answer);
+    if (message.kind === "get") send(deadlineMs, message, reply);
+    else if (message.kind === "put") send(deadlineMs, { ...message, writer: name }, reply);
+    else if (message.kind === "client-watch") send(message.waitMs + limits.requestTimeoutMs, message, reply);
+    else ask(envelope, link, reply);
   };
-  const api = {
-    cluster: () => ({ cluster: site.name }),
-    keyOf: (bucket: string, key: string, _: unknown, sort?: string) =>
-      sort === undefined
-        ? site.keyOf(bucket, key)
-        : keyIdOf(site.primitives, site.shape.partitions, bucket, key, "plain", sort),
-    request: (_: Uint8Array, { timeoutMs }: { timeoutMs: number }) => timeoutMs,
-    get: send,
-    put: (timeoutMs: number, command: PutCommand, reply: Reply<unknown>) =>
-      send(timeoutMs, { ...command, writer: name }, reply),
-    watches: {
-      watch: (query: Omit<ClientWatch, "kind">, reply: Reply<unknown>) =>
-        send(query.waitMs + limits.requestTimeoutMs, { kind: "client-watch", ...query }, reply),
-    },
-    bucketConfig: (bucket: string) => site.nodes[0]?.bucketConfig(bucket) ?? {},
-    ...direct,
-  } as unknown as EmbeddedApi;
-  const { primitives } = site;
-  const timeoutMs = limits.requestTimeoutMs;
-  return stackOver(new NodeTransport({ api, primitives, timeoutMs, close: async () => {} }));
+  return stackOver(nodeTransport({ receive, cluster: site.name, primitives: site.primitives, close: async () => {} }));
+}
+
+type Answer = (message: Message) => void;
+
+function failed({ failure }: ReturnType<typeof fail>): Message {
+  return { kind: "failed", failure };
 }

@@ -1,6 +1,6 @@
 /** The three ways into a cluster, each with the typed client and its defaults. */
-import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
-import { type RequestOptions, limits, type Node } from "@kvorum/core";
+import { Kvorum, nodeTransport, stackOver } from "@kvorum/client/internal";
+import type { Link, Node } from "@kvorum/core";
 import { connectOver } from "../administration/socket.js";
 import type { Process } from "../world/process.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
@@ -38,33 +38,13 @@ export function transportAt(
   world: SimulatedWorld,
   member: string,
   process: Pick<Process, "run"> | undefined,
-  via: RequestOptions["via"] = "embedded",
-): NodeTransport {
+  inProcess: Link["inProcess"] = "embedded",
+): ReturnType<typeof stackOver> {
   const node = world.node(member) as Node;
-  const inProcess =
-    <A extends unknown[]>(call: (...given: A) => void) =>
-    (...given: A): void =>
-      process?.run(() => call(...given));
-  const withSource =
-    <Q, R>(call: (query: Q, options: RequestOptions, reply: R) => void) =>
-    (query: Q, options: RequestOptions, reply: R): void =>
-      process?.run(() => call(query, { ...options, via }, reply));
-  const api = {
-    cluster: node.cluster.bind(node),
-    keyOf: node.keyOf.bind(node),
-    request: (id: Uint8Array, options: RequestOptions) => node.request(id, { ...options, via }),
-    bucketConfig: node.bucketConfig.bind(node),
-    readBucketConfig: inProcess(node.readBucketConfig.bind(node)),
-    get: inProcess(node.get.bind(node)),
-    put: inProcess(node.put.bind(node)),
-    transact: withSource(node.transact.bind(node)),
-    listKeys: inProcess(node.listKeys.bind(node)),
-    find: withSource(node.find.bind(node)),
-    ranges: {
-      range: withSource(node.ranges.range.bind(node.ranges)),
-      scan: withSource(node.ranges.scan.bind(node.ranges)),
-    },
-  } as EmbeddedApi;
-  const { primitives } = world;
-  return new NodeTransport({ api, primitives, timeoutMs: limits.requestTimeoutMs, close: async () => {} });
+  return nodeTransport({
+    receive: (envelope, link) => process?.run(() => node.dispatcher.receive(envelope, { ...link, inProcess })),
+    cluster: node.cluster().cluster,
+    primitives: world.primitives,
+    close: async () => {},
+  });
 }

@@ -421,6 +421,9 @@ class TokenHolder implements Caller {
  * The fields of an audit log entry that say where a client has connected from: the interface (`door`) and its address
  * (`from`). As in the entries for HTTP, the address has no port.
  */
-export function whereFrom({ address, isWebSocket }: Remote): { door: string; from: string | undefined } {
-  return { door: isWebSocket === true ? "websocket" : "peer", from: address?.replace(/^\[|\]?:\d+$/g, "") };
+export function whereFrom({ address, isWebSocket, inProcess }: Remote): { door: string; from: string | undefined } {
+  return {
+    door: inProcess ?? (isWebSocket === true ? "websocket" : "peer"),
+    from: address?.replace(/^\[|\]?:\d+$/g, ""),
+  };
 }

@@ -31,6 +31,8 @@ import { whereFrom, credentialOf } from "./access.js";
 
 const WHOLE_BUCKET: readonly Keys[] = [{ prefix: "" }];
 
+type Greeted = Pick<Link, "hello" | "certified" | "inProcess">;
+
 export class ClientGate {
   readonly #access: AccessControl;
   readonly #buckets: BucketNames;
@@ -52,7 +54,7 @@ export class ClientGate {
    * Returns the connection's caller if the client has authenticated with a grant, and otherwise undefined. The grant
    * may have expired since.
    */
-  userOf(link: Pick<Link, "hello" | "certified">): Caller | undefined {
+  userOf(link: Greeted): Caller | undefined {
     const caller = this.#access.isRequired ? this.#callerOf(link) : undefined;
     return caller?.isGrant === true ? caller : undefined;
   }
@@ -111,7 +113,9 @@ export class ClientGate {
     return allowed?.value ?? message;
   }
 
-  #callerOf({ hello, certified }: Pick<Link, "hello" | "certified">): Caller | undefined {
+  #callerOf({ hello, certified, inProcess }: Greeted): Caller | undefined {
+    // A program that embeds the node can read its data directory anyway, so only a token of its own choice limits it.
+    if (inProcess !== undefined && hello.credential === undefined) return everyone;
     const known = this.#callers.get(hello);
     if (known !== undefined) return known;
     const caller = this.#access.identify(credentialOf(hello, certified));

@@ -135,8 +135,9 @@ export class Forwarding {
       operation === undefined
         ? command
         : { ...command, operation: again ? { ...operation, maybeRetry: true } : operation };
-    // A program with an embedded node can pass a content type of any length. An owner would take that for a malformed
-    // message and close the connection, so such a write is not forwarded.
+    // A write may repeat the content type of a stored value, which can have any length if an embedded node of release
+    // 0.7 or earlier has written it. An owner would take that for a malformed message and close the connection, so such
+    // a write is not forwarded.
     const problem = contentTypeProblem(command.contentType);
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({

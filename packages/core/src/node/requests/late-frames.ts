@@ -1,7 +1,8 @@
 /**
  * Refuses requests in frames that may have been delayed so long that their caller has given up (decision 89). A frame
  * says how long its sender waits, but not since when. Where a late request would do harm, the node responds
- * `send-again`: only a client that still waits repeats the request, and so proves that it is current.
+ * `send-again`: only a client that still waits repeats the request, and so proves that it is current. A client
+ * in the node's own process sends no frames, so its requests are never late.
  */
 import { fail } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
@@ -81,7 +82,7 @@ export class LateFrames {
    * it. Neither response reveals anything about a bucket, so they are given before permissions are checked.
    */
   answerAtArrival({ kind }: Message, link: Link): Message | undefined {
-    if (!CHANGING.has(kind)) return undefined;
+    if (link.inProcess !== undefined || !CHANGING.has(kind)) return undefined;
     if (this.options.pauses.mayHaveDelayed()) {
       const { failure } = link.hello.role === "member" ? ASK_ANOTHER : WAITED_THROUGH_PAUSE;
       return { kind: "failed", failure };
@@ -102,7 +103,7 @@ export class LateFrames {
    */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
-    if (buckets.deletionsHeard === 0 || link.hello.role !== "client") return undefined;
+    if (buckets.deletionsHeard === 0 || link.hello.role !== "client" || link.inProcess !== undefined) return undefined;
     const heard = this.#confirmed.get(link.hangup)?.deletionsHeard ?? 0;
     const isStale =
       message.kind === "put"
@@ -135,7 +136,8 @@ export class LateFrames {
    * The repetition cannot have been sent before that response, so a timeout that counts from the response ends no later
    * than the client's.
    */
-  requesterOf({ hangup }: Link, timeoutMs: number): Requester {
+  requesterOf({ hangup, inProcess }: Link, timeoutMs: number): Requester {
+    if (inProcess !== undefined) return { hangup };
     const arrivedAtMs = this.options.clock.monotonicMs();
     const confirmed = this.#confirmed.get(hangup);
     const sentAtMs = Math.min(arrivedAtMs, confirmed?.atMs ?? Infinity);

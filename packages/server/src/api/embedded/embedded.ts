@@ -1,17 +1,17 @@
 /**
- * The client API of `@kvorum/client` on top of a node in the same process (an embedded node). Requests are function
- * calls to the node instead of frames over TCP.
+ * The client API of `@kvorum/client` on top of a node in the same process (an embedded node). Requests are handed to
+ * the node as objects, instead of in frames over TCP.
  */
-import { keptAlive, Kvorum, msOf, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import { keptAlive, Kvorum, msOf, nodeTransport, stackOver, type Receive } from "@kvorum/client/internal";
 import type { ClientDefaults } from "@kvorum/client";
-import { limits, type Primitives } from "@kvorum/core";
+import { limits, type NodeApi, type Primitives } from "@kvorum/core";
 import { Ending } from "./ending.js";
-import { LinkAccess, type LinkedNode } from "./link-access.js";
+import { LinkAccess, wordedReceive, type LinkedNode } from "./link-access.js";
 import { EmbeddedLinks } from "./links.js";
 
 /** What an {@link EmbeddedKvorum} client needs from the node that runs in its process. */
-export interface EmbeddedNode extends LinkedNode {
-  readonly api: EmbeddedApi;
+export interface EmbeddedNode extends LinkedNode, Pick<NodeApi, "cluster"> {
+  readonly receive: Receive;
   readonly primitives: Primitives;
   readonly valueBytesMax: number;
   /**
@@ -41,7 +41,9 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
 
   /** @internal */
   constructor(node: EmbeddedNode, defaults: ClientDefaults) {
-    const { api, primitives, valueBytesMax } = node;
+    const { primitives, token, valueBytesMax } = node;
+    const { cluster } = node.cluster();
+    const receive = wordedReceive(node.receive);
     const timeoutMs = msOf(defaults.timeout) ?? limits.requestTimeoutMs;
     let onClosed = (): void => {};
     const closed = new Promise<undefined>((resolve) => (onClosed = () => resolve(undefined)));
@@ -50,7 +52,7 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
       node.departed.then(() => "this node has left the cluster; close it, and connect to a member"),
       node.failed.then(({ message }) => `this node has ended: ${message}`),
     ]);
-    const transport = new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close });
+    const transport = nodeTransport({ receive, cluster, primitives, token, valueBytesMax, timeoutMs, ended, close });
     super(stackOver(transport, timeoutMs), defaults);
     this.#linkAccess = new LinkAccess(node, transport.closed, ended);
     this.links = new EmbeddedLinks(this.#linkAccess);

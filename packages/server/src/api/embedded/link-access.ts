@@ -4,6 +4,7 @@
  * instead.
  */
 import {
+  changesBucket,
   ClosedError,
   errorOf,
   keptAlive,
@@ -13,9 +14,9 @@ import {
   pause,
   warn,
 } from "@kvorum/client/internal";
-import type { EmbeddedApi } from "@kvorum/client/internal";
+import type { Receive } from "@kvorum/client/internal";
 import { entryCovers, everyone, linkStatusOf, refusalOf, refusalText } from "@kvorum/core";
-import type { Authorizer, Caller, LinkAdminApi, LinkStatus, LinkView, NodeApi, Reply } from "@kvorum/core";
+import type { Authorizer, Caller, Failure, LinkAdminApi, LinkStatus, LinkView, NodeApi, Reply } from "@kvorum/core";
 import { inCalls } from "./link-words.js";
 
 export interface LinkedNode extends Pick<NodeApi, "links" | "linkAdmin"> {
@@ -67,12 +68,11 @@ export class LinkAccess {
   ask<T>(run: (admin: LinkAdminApi, reply: Reply<T>) => void): Promise<T> {
     const answer = new Promise<T>((resolve, reject) => {
       const forget = onEnd({ closed: this.closed, signal: this.#ended.signal }, reject, { effect: "unknown" });
-      const reply = worded<T>((outcome) => {
+      run(this.node.linkAdmin, (outcome) => {
         forget();
         if (outcome.ok) resolve(outcome.value);
-        else reject(errorOf(outcome.failure));
+        else reject(errorOf(worded(outcome.failure)));
       });
-      run(this.node.linkAdmin, reply);
     });
     return keptAlive(answer);
   }
@@ -103,22 +103,21 @@ export class LinkAccess {
 }
 
 /**
- * Wraps the API so that the errors of changing or deleting a bucket advise method calls. For a bucket that is
- * replicated over a link, the node's own texts advise `kvorum link` commands, for which a program with an embedded node
- * has methods instead.
+ * Wraps the node's `receive` so that the errors of changing or deleting a bucket advise method calls. For a bucket that
+ * is replicated over a link, the node's own texts advise `kvorum link` commands, for which a program with an embedded
+ * node has methods instead.
  */
-export function wordedApi(api: EmbeddedApi): EmbeddedApi {
-  return {
-    ...api,
-    setBucketConfig: (bucket, change, reply, requester) =>
-      api.setBucketConfig(bucket, change, worded(reply), requester),
-    deleteBucket: (bucket, reply, requester) => api.deleteBucket(bucket, worded(reply), requester),
+export function wordedReceive(receive: Receive): Receive {
+  return (envelope, link) => {
+    if (!changesBucket(envelope.message)) return receive(envelope, link);
+    receive(envelope, {
+      ...link,
+      reply: (requestId, answer) =>
+        link.reply(requestId, answer.kind === "failed" ? { kind: "failed", failure: worded(answer.failure) } : answer),
+    });
   };
 }
 
-function worded<T>(reply: Reply<T>): Reply<T> {
-  return (outcome) =>
-    reply(
-      outcome.ok ? outcome : { ok: false, failure: { ...outcome.failure, detail: inCalls(outcome.failure.detail) } },
-    );
+function worded(failure: Failure): Failure {
+  return { ...failure, detail: inCalls(failure.detail) };
 }

@@ -3,7 +3,6 @@
  * program that a node is embedded in. They appear in the same metrics as requests over HTTP (`kvorum_requests_total`,
  * `kvorum_request_seconds`, `kvorum_siblings`).
  */
-import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   peekLive,
   Reader,
@@ -14,7 +13,6 @@ import {
   type Got,
   type Link,
   type Message,
-  type Reply,
   type TextCodec,
 } from "@kvorum/core";
 import type { NodeMetrics, Operation } from "./node-metrics.js";
@@ -42,6 +40,7 @@ export class RequestMeter {
       certified: link.certified,
       address: link.address,
       isWebSocket: link.isWebSocket,
+      inProcess: link.inProcess,
       reply: (id, answer) => {
         // `send-again` asks the client to repeat the request, so only the repetition is counted.
         if (answer.kind === "send-again") return link.reply(id, answer);
@@ -54,50 +53,6 @@ export class RequestMeter {
           this.#answered(operation, startedMs, failure, answer.kind === "got" ? answer : undefined);
         link.reply(id, answer);
       },
-    };
-  }
-
-  /**
-   * Wraps an embedded node's API so that the metrics count its reads and writes of keys, transactions, queries, and
-   * changes of buckets. Other calls, such as watches and reads of a bucket's settings, are passed on uncounted.
-   */
-  api(api: EmbeddedApi): EmbeddedApi {
-    const counted = <T>(operation: Operation, reply: Reply<T>): Reply<T> => {
-      const startedMs = this.clock.monotonicMs();
-      return (outcome) => {
-        if (!outcome.ok) this.#answered(operation, startedMs, outcome.failure, undefined);
-        else this.#answered(operation, startedMs, undefined, operation === "get" ? (outcome.value as Got) : undefined);
-        reply(outcome);
-      };
-    };
-    return {
-      watches: api.watches,
-      subscriptions: api.subscriptions,
-      cluster: () => api.cluster(),
-      keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
-      bucketConfig: (bucket) => api.bucketConfig(bucket),
-      readBucketConfig: (bucket, timeoutMs, reply) => api.readBucketConfig(bucket, timeoutMs, reply),
-      request: (id, options) => api.request(id, options),
-      get: (request, command, reply) => {
-        this.metrics.hotKeys.saw(command.id, false);
-        api.get(request, command, counted("get", reply));
-      },
-      put: (request, command, reply) => {
-        this.metrics.hotKeys.saw(command.id, true);
-        api.put(request, command, counted(writeKindOf(command), reply));
-      },
-      transact: (command, options, reply) => api.transact(command, options, counted("transaction", reply)),
-      listKeys: (query, timeoutMs, reply) => api.listKeys(query, timeoutMs, counted("list", reply)),
-      ranges: {
-        range: (query, options, reply) => api.ranges.range(query, options, counted("range", reply)),
-        scan: (query, options, reply) => api.ranges.scan(query, options, counted("list", reply)),
-      },
-      find: (query, options, reply) => api.find(query, options, counted("find", reply)),
-      listConflicts: (query, timeoutMs, reply) => api.listConflicts(query, timeoutMs, counted("conflicts", reply)),
-      listBuckets: (timeoutMs, reply) => api.listBuckets(timeoutMs, reply),
-      setBucketConfig: (bucket, change, reply, requester) =>
-        api.setBucketConfig(bucket, change, counted("set-bucket", reply), requester),
-      deleteBucket: (bucket, reply, requester) => api.deleteBucket(bucket, counted("set-bucket", reply), requester),
     };
   }
 
@@ -137,6 +92,7 @@ function operationOf(request: Message): Operation | undefined {
     case "client-bucket":
       return "get-bucket";
     case "client-set-bucket":
+    case "client-delete-bucket":
       return "set-bucket";
     case "ring":
       return "ring";

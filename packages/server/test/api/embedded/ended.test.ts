@@ -6,14 +6,14 @@ import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { EmbeddedKvorum } from "../../../src/api/embedded/embedded.js";
 
 async function embedded() {
-  const { node, primitives, close } = await memoryNode();
+  const { node, receive, primitives, close } = await memoryNode();
   let depart!: (how: "departed") => void;
   let fail!: (error: Error) => void;
   const departed = new Promise<"departed">((resolve) => (depart = resolve));
   const failed = new Promise<Error>((resolve) => (fail = resolve));
-  const ends = { stop: close, departed, failed };
+  const ends = { cluster: () => node.cluster(), stop: close, departed, failed };
   const kv = new EmbeddedKvorum(
-    { api: node, primitives, valueBytesMax: limits.valueBytesMax, peerAddress: "", httpAddress: "", ...ends },
+    { receive, primitives, valueBytesMax: limits.valueBytesMax, peerAddress: "", httpAddress: "", ...ends },
     { timeout: 60_000 },
   );
   onTestFinished(() => kv.close());

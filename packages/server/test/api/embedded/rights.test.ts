@@ -1,10 +1,10 @@
 /** The rights of an embedded program's token (I156), through the transport that its calls take. */
-import { NodeTransport } from "@kvorum/client/internal";
+import { nodeTransport } from "@kvorum/client/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Kvorum, text } from "@kvorum/client";
-import { TOKEN_BYTES, tokenText } from "@kvorum/core";
+import { hashOfToken, TOKEN_BYTES, tokenIdOf, tokenText } from "@kvorum/core";
+import { accessOptions } from "../../../../client/src/testing/memory-grants.js";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
-import { guardedApi } from "../../../src/api/embedded/guarded-api.js";
 import { LinkAccess } from "../../../src/api/embedded/link-access.js";
 import { EmbeddedLinks } from "../../../src/api/embedded/links.js";
 
@@ -23,78 +23,73 @@ const calls = {
   deleteBucket: [["configure", "write"], (transport) => transport.deleteBucket("b", {})],
 };
 
-test.each(Object.entries(calls))("I156: an embedded program's %s needs its rights", async (_, [needed, call]) => {
-  const { node, primitives, close } = await memoryNode();
-  onTestFinished(close);
-  const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
-  await new Promise((reply) => node.setBucketConfig("c", { ordered: true, indexes }, reply));
-  const withRights = (rights: string[]) => {
-    const access = {
-      grantProblem: () => undefined,
-      identify: () => ({ name: "app", isValid: true, may: (right) => rights.includes(right) }),
-    };
-    const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
-    return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
+/** A node that requires tokens. `as` creates a token, and returns the transport of a program that has it. */
+async function guardedNode() {
+  const memory = await memoryNode(undefined, accessOptions);
+  onTestFinished(memory.close);
+  const access = memory.starter.access!;
+  const as = async (name: string, rights = RIGHTS, buckets: string[] = []) => {
+    const token = tokenText(crypto.getRandomValues(new Uint8Array(TOKEN_BYTES)));
+    const secret = { id: tokenIdOf(token), hash: hashOfToken(memory.primitives, token), expiresAtMs: 0 };
+    await new Promise((reply) => access.addOwnToken({ kind: "access", name, rights, buckets, ...secret }, reply));
+    return nodeTransport({ ...memory, token, timeoutMs: 60_000 });
   };
+  return { access, owner: nodeTransport({ ...memory, timeoutMs: 60_000 }), as };
+}
+
+test.each(Object.entries(calls))("I156: an embedded program's %s needs its rights", async (_, [needed, call]) => {
+  const { owner, as } = await guardedNode();
+  const indexes = { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } };
+  await owner.setBucketConfig("c", { ordered: true, indexes }, {});
   for (const missing of needed) {
     const others = RIGHTS.filter((right) => right !== missing);
-    await expect(call(withRights(others))).rejects.toMatchObject({ code: "forbidden" });
+    await expect(call(await as(`without-${missing}`, others))).rejects.toMatchObject({ code: "forbidden" });
   }
-  await expect(call(withRights(needed))).resolves.toBeDefined();
+  await expect(call(await as("app", needed))).resolves.toBeDefined();
 });
 
 test("I348: an embedded program's idempotency keys belong to its token", async () => {
-  const { node, primitives, close } = await memoryNode();
-  onTestFinished(close);
-  const of = (name: string) => {
-    const access = { grantProblem: () => undefined, identify: () => ({ name, isValid: true, may: () => true }) };
-    const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
-    return new NodeTransport({ api, primitives, timeoutMs: 60_000, close });
-  };
-  await of("a").setBucketConfig("b", { consistency: "consistent" }, {});
+  const { as } = await guardedNode();
+  const [a, b] = await Promise.all([as("a"), as("b")]);
+  await a.setBucketConfig("b", { consistency: "consistent" }, {});
   const options = { idempotencyKey: "same" };
-  const put = async (name: string) =>
-    (await Kvorum.over(of(name), {}).consistentBucket("b", { codec: text() }).put("k", "v", options)).version;
+  const put = async (transport) =>
+    (await Kvorum.over(transport, {}).consistentBucket("b", { codec: text() }).put("k", "v", options)).version;
   const operations = [{ op: "put", bucket: "b", key: "t", value: new Uint8Array(1) }];
-  const transact = async (name: string) => (await of(name).transact(operations, options)).results[0].version;
+  const transact = async (transport) => (await transport.transact(operations, options)).results[0].version;
   for (const write of [put, transact]) {
-    const first = await write("a");
-    expect(await write("a")).toBe(first);
-    expect(await write("b")).not.toBe(first);
+    const first = await write(a);
+    expect(await write(a)).toBe(first);
+    expect(await write(b)).not.toBe(first);
   }
 });
 
 test("I156: an embedded program's waiting watch gets no change after its token was revoked", async () => {
-  const { node, primitives, close } = await memoryNode();
-  onTestFinished(close);
-  let isRevoked = false;
-  const access = {
-    grantProblem: () => undefined,
-    identify: () => (isRevoked ? undefined : { name: "app", isValid: true, may: () => true }),
-  };
-  let answer = (): void => {};
-  const watches = { watch: (_, reply) => void (answer = () => reply({ ok: true, value: "a change" })) };
-  const api = guardedApi({ watches } as never, { access, names: node.names, primitives, token: "token" });
-  const outcome = new Promise((reply) => api.watches.watch({ bucket: "b", prefix: "" } as never, reply));
-  isRevoked = true;
-  answer();
-  expect(await outcome).toMatchObject({ ok: false, failure: { code: "unauthorized" } });
+  const { access, owner, as } = await guardedNode();
+  const app = await as("app");
+  const query = { bucket: "b", key: "", prefix: "", cursor: "", waitMs: 60_000 };
+  const { cursor } = await app.watch(query, {});
+  const waiting = app.watch({ ...query, cursor }, {}).catch((error: unknown) => error);
+  await new Promise((reply) => access.revokeOwn("app", reply));
+  await owner.put("b", "k", new Uint8Array(1), {});
+  expect(await waiting).toMatchObject({ code: "unauthorized" });
 });
 
 test("I156: an embedded program sees the conflicts of only those buckets that its token covers", async () => {
-  const { node, primitives, close } = await memoryNode();
-  onTestFinished(close);
-  const options = { primitives, timeoutMs: 60_000, close };
-  const owner = new NodeTransport({ ...options, api: node });
+  const { owner, as } = await guardedNode();
   for (const bucket of ["own", "other"])
     for (const byte of [1, 2]) await owner.put(bucket, "k", Uint8Array.of(byte), {});
-  const caller = { name: "app", isValid: true, buckets: ["own"], may: (_, bucket) => bucket === "own" };
-  const access = { grantProblem: () => undefined, identify: () => caller };
-  const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
-  const listed = async (transport: NodeTransport) =>
+  const listed = async (transport: typeof owner) =>
     (await transport.listConflicts({ limit: 10 }, {})).conflicts.map(({ bucket }) => bucket).sort();
   expect(await listed(owner)).toEqual(["other", "own"]);
-  expect(await listed(new NodeTransport({ ...options, api }))).toEqual(["own"]);
+  expect(await listed(await as("app", RIGHTS, ["own"]))).toEqual(["own"]);
+});
+
+test("I156: a client outside the node's process may do nothing without a token", async () => {
+  const memory = await memoryNode(undefined, accessOptions);
+  onTestFinished(memory.close);
+  const receive = (envelope, link) => memory.receive(envelope, { ...link, inProcess: undefined });
+  await expect(nodeTransport({ ...memory, receive }).get("b", "k")).rejects.toMatchObject({ code: "unauthorized" });
 });
 
 test("I654: an embedded program changes a link only if it may administer its buckets", async () => {

@@ -1,6 +1,6 @@
 /** Over HTTP, a save says which read it comes from, too (I1680, I1681, I1685, I1686). */
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
-import { Kvorum, NodeTransport, stackOver, systemClock } from "@kvorum/client/internal";
+import { Kvorum, nodeTransport, stackOver, systemClock } from "@kvorum/client/internal";
 import { defaultSettings, type Clock } from "@kvorum/core";
 import type { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { RecentStates } from "../../../../core/src/node/replica/recent-states.js";
@@ -98,10 +98,7 @@ describe("I1680, I1681", () => {
 
   test("a save applies once through the client, HTTP, the command line and the console", async () => {
     const { key, at } = await started();
-    const kv = new Kvorum(
-      stackOver(new NodeTransport({ ...memory, api: memory.node, timeoutMs: 60_000 }), undefined),
-      {},
-    );
+    const kv = new Kvorum(stackOver(nodeTransport({ ...memory, timeoutMs: 60_000 }), undefined), {});
     const { context } = (await kv.documents("s").get(key))!;
     const command = (value: string) =>
       runCli(["put", "s", key, value, "--document", "--context", context, "--url", url]);
