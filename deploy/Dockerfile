@@ -20,6 +20,8 @@ FROM --platform=$TARGETPLATFORM ${NODE} AS node
 # Without npm, which the image of Node.js contains. Nothing runs here, so another processor needs no emulator.
 FROM --platform=$TARGETPLATFORM ${BASE}
 COPY --from=node /usr/local/bin/node /usr/local/bin/
+# The one library of Node.js that the base lacks. Its folder is named after the processor, and the loader also searches /usr/lib.
+COPY --from=node /usr/lib/*-linux-gnu/libatomic.so.1* /usr/lib/
 COPY --from=build /out/ /
 COPY --from=build --chown=10001:10001 /own/ /
 USER 10001:10001

@@ -4,10 +4,12 @@ set -euo pipefail
 
 # Each program with its Debian packages. The console's tests need a browser. Others delay and fail a node's system calls with strace, give
 # it a disk of its own with unshare and a network with ip and nsenter, and tie it to the test's life with setpriv. The HTTP guide has a program in Go.
+# The test of the container image unpacks Debian with mmdebstrap, and takes a library of Node.js from this machine.
 declare -A packages=(
   [chromium-headless-shell]="chromium-headless-shell fonts-liberation"
   [strace]=strace [unshare]=util-linux [nsenter]=util-linux [setpriv]=util-linux
   [ip]=iproute2 [curl]=curl [jq]=jq [dash]=dash [go]=golang-go [git]=git [flock]=util-linux
+  [mmdebstrap]="mmdebstrap debian-archive-keyring gpg libatomic1"
 )
 missing=()
 for program in "${!packages[@]}"; do
