@@ -5,7 +5,7 @@ import { count, isLong } from "./packages/core/test/counts.js";
 import { FileReporter } from "./test/runner/file-reporter.js";
 import { LongestFirst } from "./test/runner/longest-first.js";
 import { OPTIMIZE_LATER, SHORT_LIVED } from "./test/support/v8.js";
-import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
+import { filesInFakeTime, filesOutside, idleFiles } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -99,7 +99,12 @@ const overUrl = {
     : ["test/client/client.test.ts"],
 };
 
-const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
+const tier = process.env["KVORUM_TEST_TIER"] || undefined;
+/** In `npm run test:more`, these run beside the other projects, whose real processes often wait. */
+const idle = tier === "more" ? idleFiles(source(".")) : [];
+const elsewhere = [...filesOutside(tier, source(".")), ...idle];
+/** An idle test stands still while the others keep the cores busy. */
+const IDLE_TIMEOUT_MS = 60 * 60_000;
 /** Each gets a process of its own. In a shared one, what earlier files have left running would use its fake timers. */
 const inFakeTime = filesInFakeTime(source("."));
 
@@ -131,13 +136,24 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: [...otherTier, ...inFakeTime],
+          exclude: [...elsewhere, ...inFakeTime],
           ...computing,
         },
       },
       {
         ...code,
-        test: { name: "unit-isolated", include: inFakeTime, exclude: otherTier, ...computing, isolate: true },
+        test: { name: "unit-isolated", include: inFakeTime, exclude: elsewhere, ...computing, isolate: true },
+      },
+      {
+        ...code,
+        test: {
+          name: "idle",
+          include: idle,
+          ...computing,
+          setupFiles: [...computing.setupFiles, source("test/runner/lowest-priority.ts")],
+          testTimeout: IDLE_TIMEOUT_MS,
+          hookTimeout: IDLE_TIMEOUT_MS,
+        },
       },
       {
         ...code,
@@ -153,7 +169,7 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: otherTier, ...outside } },
+      { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: elsewhere, ...outside } },
       {
         ...code,
         plugins: [fakeOverUrl, ...("plugins" in code ? code.plugins : [])],

@@ -1,7 +1,7 @@
 /**
  * Every check, cheapest first. `short` (npm test) and `more` (npm run test:more) each run one tier of the test files
  * (tiers.mjs). `long` (npm run test:long) runs all of them, with the full counts. `--failed` repeats only the steps and
- * files that did not pass in the last run.
+ * files that did not pass in the last run. `more --shard=I/N` runs the I-th of N parts, so that several machines share the tier.
  */
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,12 +10,14 @@ import { Steps, Stopped } from "./runner/steps.mjs";
 import { failuresOf, timesText } from "./runner/summary.mjs";
 
 const sim = (flags) => `npm run --silent sim -- ${flags}`;
-const tests = (project) => steps.run(project, `vitest run --project '${project}*'`);
+const beginTests = (project) => steps.begin(project, `vitest run --project '${project}*'${shardFlags}`);
+const tests = (project) => beginTests(project)();
 const build = () => steps.run("build", "npm run --silent build", { isNeeded: true });
 /** Only the tests on real processes need them, so they are installed beside the first steps. */
 const beginPrograms = () => steps.begin("programs", "bash test/programs.sh");
-/** Seeds only compute, and have no deadline. So they get the time in which the other tests wait. */
-const beginSeeds = (name, flags) => steps.begin(name, sim(flags), { isIdle: true });
+/** Seeds only compute, and have no deadline. So they get the time in which the other tests wait. The last shard has the fewest files. */
+const beginSeeds = (name, flags) =>
+  shard === shards ? steps.begin(name, sim(flags), { isIdle: true }) : async () => {};
 
 async function checks() {
   const begun = [
@@ -43,6 +45,7 @@ const runs = {
     const programs = beginPrograms();
     await build();
     const seeds = beginSeeds("sim", "--seeds 35");
+    const idle = beginTests("idle");
     await tests("unit");
     await tests("general-path");
     await programs();
@@ -50,6 +53,7 @@ const runs = {
     await tests("outside");
     await tests("secure");
     await tests("url");
+    await idle();
     await seeds();
     await linked();
   },
@@ -76,8 +80,12 @@ const runs = {
 };
 
 const [mode, ...flags] = process.argv.slice(2);
-if (!Object.hasOwn(runs, mode) || flags.some((flag) => flag !== "--failed") || process.env.npm_execpath === undefined) {
+const [isSharded, shard, shards] = (mode === "more" && /^--shard=(\d+)\/(\d+)$/.exec(flags.join(" "))) || [];
+const shardFlags = isSharded ? ` --shard=${shard}/${shards} --passWithNoTests` : "";
+const isKnown = isSharded || flags.every((flag) => flag === "--failed");
+if (!Object.hasOwn(runs, mode) || !isKnown || process.env.npm_execpath === undefined) {
   console.error("usage: npm test | npm run test:more | npm run test:long; add `-- --failed` to repeat what has failed");
+  console.error("       npm run test:more -- --shard=1/3");
   process.exit(2);
 }
 const root = join(import.meta.dirname, "..");
@@ -101,6 +109,8 @@ const env = {
   KVORUM_TEST_BUILT: "1",
   KVORUM_TEST_LONG: mode === "long" ? "1" : undefined,
   KVORUM_TEST_TIER: mode === "long" ? undefined : mode,
+  // The tests start the same programs thousands of times. The long run starts them as users do.
+  NODE_COMPILE_CACHE: mode === "long" ? undefined : join(scratch, "compiled"),
   // Otherwise npm writes its logs into the home folder, and `kvorum` the members that it has met.
   XDG_STATE_HOME: join(scratch, "state"),
   npm_config_logs_max: "0",

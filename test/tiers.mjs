@@ -35,6 +35,19 @@ function unitFilesWith(pattern, root) {
 /** The files of packages that replace the global timers. */
 export const filesInFakeTime = (root) => unitFilesWith(/useFakeTimers/, root);
 
+/** The core's and the simulator's tests run in virtual time. The test of the simulator's command only waits for that command. */
+const COMPUTES = /^(packages\/(core|simulator)\/|test\/simulation\.test\.ts$)/;
+/** A time limit that a test or a suite sets for itself, and the tools for known bugs, whose runs of Vitest have one. */
+const DEADLINE = /\btimeout: |^ *}, [\d_]+\);|useFakeTimers|bugs\/search\.js/m;
+
+/** The slow files that only compute and have no deadline. They can wait for the CPU time that the other tests leave. */
+export function idleFiles(root) {
+  return testFiles(root).filter(
+    (file) =>
+      COMPUTES.test(file) && tierOf(root, file) === "more" && !DEADLINE.test(readFileSync(join(root, file), "utf8")),
+  );
+}
+
 /** The files that a run of this tier leaves out. Without a tier, all files run. */
 export function filesOutside(tier, root) {
   return tier === undefined ? [] : testFiles(root).filter((file) => tierOf(root, file) !== tier);

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { filesOutside } from "./tiers.mjs";
+import { filesOutside, idleFiles } from "./tiers.mjs";
 
 function checkoutWith(files: Record<string, string>): string {
   const root = mkdtempSync(join(tmpdir(), "kvorum-tiers-"));
@@ -29,4 +29,16 @@ it("each tier leaves out only the files of the other", () => {
 
 it.each(["", "// tier: never\n"])("a file that begins with %j ends the run, instead of being left out", (text) => {
   expect(() => filesOutside("short", checkoutWith({ "test/new.test.ts": text }))).toThrow("test/new.test.ts");
+});
+
+it("a slow file waits for idle CPU time only if it computes and has no deadline", () => {
+  const root = checkoutWith({
+    "packages/core/test/slow.test.ts": "// tier: more\n",
+    "packages/core/test/quick.test.ts": "",
+    "packages/core/test/option.test.ts": '// tier: more\nit("a", { timeout: 1_000 }, () => {});\n',
+    "packages/core/test/argument.test.ts": '// tier: more\nit("a", () => {\n}, 1_000);\n',
+    "packages/server/test/sockets.test.ts": "// tier: more\n",
+    "test/processes.test.ts": "// tier: more\n",
+  });
+  expect(idleFiles(root)).toEqual(["packages/core/test/slow.test.ts"]);
 });

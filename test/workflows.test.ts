@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { parse } from "yaml";
 import { checker } from "./support/checker.js";
 
 const folder = join(import.meta.dirname, "../.github/workflows");
@@ -17,4 +18,12 @@ it("the Docker image and the tests have the Node.js that the packages require", 
   const [, shipped] = /^ARG NODE=\S*node:(\d+)/m.exec(textOf("../deploy/Dockerfile"))!;
   expect(JSON.parse(textOf("../package.json")).engines).toEqual({ node: `>=${shipped}` });
   expect(textOf("../.github/workflows/test.yml")).toContain(`image: node:${shipped}-`);
+});
+
+it("the jobs of a push run the first tier, and every shard of the second", () => {
+  const { jobs } = parse(readFileSync(join(folder, "test.yml"), "utf8"));
+  const [first, ...shards] = jobs.test.strategy.matrix.command as string[];
+  expect(first).toBe("npm test");
+  expect(shards.length).toBeGreaterThan(0);
+  expect(shards).toEqual(shards.map((_, at) => `npm run test:more -- --shard=${at + 1}/${shards.length}`));
 });

@@ -18,7 +18,11 @@ jobs:
       options: --privileged --shm-size=1g
     steps:
       - uses: actions/checkout@v7
+      # Some tests ask git about the checkout, which another user has made.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: test
+        env:
+          KVORUM_TEST_ALL_BUGS: "1"
         run: .ci/run
       - name: compare the tag with the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./packages/server/package.json').version")"

@@ -1,14 +1,11 @@
 /**
  * What the last runs of both tiers have left in `test-results/`. `failures` prints their failed steps, at the end of `.ci/run`.
- * `times` (npm run test:times) prints the seconds of the longer files, and keeps them for longest-first.ts.
+ * `times` (npm run test:times) keeps the seconds of each file for longest-first.ts.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readResults } from "./steps.mjs";
 import { failuresOf, fileTimesOf } from "./summary.mjs";
-
-/** The order of shorter files makes no difference. */
-const SECONDS_MIN = 8;
 
 const tiers = ["short", "more"].map((tier) =>
   readResults(join(import.meta.dirname, `../../test-results/${tier}.json`)),
@@ -22,10 +19,9 @@ if (process.argv[2] === "failures") {
 } else {
   const times = tiers
     .flatMap((results) => Object.entries(fileTimesOf(results)))
-    .filter(([, seconds]) => seconds >= SECONDS_MIN)
-    .sort(([, a], [, b]) => b - a)
-    .map(([file, seconds]) => [file, Math.round(seconds)]);
+    .map(([file, seconds]) => [file, Math.round(seconds)])
+    .sort(([fileA, a], [fileB, b]) => b - a || (fileA < fileB ? -1 : 1));
   const text = JSON.stringify(Object.fromEntries(times), undefined, 2);
   writeFileSync(join(import.meta.dirname, "times.json"), `${text}\n`);
-  console.log(text);
+  console.log(`kept the times of ${times.length} files`);
 }

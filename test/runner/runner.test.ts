@@ -1,9 +1,10 @@
 // tier: short
 /** The runner goes on after a failed step, reports all of them, records each file's time, and repeats only what has failed. */
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { LongestFirst } from "./longest-first.js";
 import { readResults, Steps, Stopped } from "./steps.mjs";
 import { failuresOf, fileTimesOf } from "./summary.mjs";
 
@@ -116,4 +117,20 @@ it("records the time of each file of Vitest, and repeats only the failed ones", 
     "good.test.mjs": expect.any(Number),
     "it's bad.test.mjs": expect.any(Number),
   });
+});
+
+it("starts new files first and then the longest, and gives each file to one shard", async () => {
+  const { cwd: root, put } = project();
+  mkdirSync(join(root, "test/runner"), { recursive: true });
+  put("test/runner/times.json", JSON.stringify({ long: 90, equal: 5, same: 5, quick: 0 }));
+  const files = ["quick", "same", "new", "equal", "long"].map((name) => ({
+    name,
+    moduleId: join(root, name),
+    project: { name: "unit" },
+  }));
+  const sequencer = (shard) => new LongestFirst({ config: { root, shard } });
+  const names = async (chosen) => (await chosen).map(({ name }) => name);
+  expect(await names(sequencer().sort(files))).toEqual(["new", "long", "equal", "same", "quick"]);
+  expect(await names(sequencer({ index: 1, count: 2 }).shard(files))).toEqual(["new", "equal", "quick"]);
+  expect(await names(sequencer({ index: 2, count: 2 }).shard(files.toReversed()))).toEqual(["long", "same"]);
 });

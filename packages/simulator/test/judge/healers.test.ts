@@ -18,7 +18,7 @@ function alone(healer: keyof Healers): Healers {
   return Object.fromEntries(healerNames.map((name) => [name, name === healer])) as Healers;
 }
 
-describe.each(["readRepair", "antiEntropy"] as const)("%s alone", { timeout: 600_000 }, (healer) => {
+describe.each(["readRepair", "antiEntropy"] as const)("%s alone", (healer) => {
   const healers = alone(healer);
 
   it("is one that makes replicas equal", () => {
@@ -34,7 +34,7 @@ describe.each(["readRepair", "antiEntropy"] as const)("%s alone", { timeout: 600
   });
 });
 
-describe("hinted handoff alone", { timeout: 120_000 }, () => {
+describe("hinted handoff alone", () => {
   it("brings a member the writes that it missed, without reads and without comparing trees", () => {
     const scene = new Scene({ primitives, shape: { nodes: 5, healers: alone("hints") } });
     scene.world.crash("n3", "kill");

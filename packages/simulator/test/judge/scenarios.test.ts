@@ -6,6 +6,6 @@ import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { scenarios } from "../../src/scenarios/all.js";
 import { playSeeds, SCENARIO_SEEDS } from "../../src/scenarios/scenario.js";
 
-it.each(scenarios)("$name", { timeout: 120_000 }, (scenario) => {
+it.each(scenarios)("$name", (scenario) => {
   expect(playSeeds(scenario, { primitives }, count(1, SCENARIO_SEEDS)).violations).toEqual([]);
 });

@@ -30,7 +30,7 @@ describe("minimise", () => {
   });
 });
 
-describe("shrink", { timeout: 120_000 }, () => {
+describe("shrink", () => {
   const script = drawScript(2, { operations: 30, activeMs: 500, nodes: 2, replicas: 2, families: ["crash"] });
 
   it("makes a failing script small, and it still fails in the same way", async () => {

@@ -9,12 +9,12 @@ import { playLinked } from "../../src/sites/scenarios/scene.js";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-it.each(linkedScenarios)("$name", { timeout: 120_000 }, (scenario) => {
+it.each(linkedScenarios)("$name", (scenario) => {
   for (const seed of SEEDS.slice(0, count(1, SEEDS.length)))
     expect(playLinked(scenario, seed, { primitives })).toEqual([]);
 });
 
-it("a seed of linked sites gives the same run each time", { timeout: 120_000 }, () => {
+it("a seed of linked sites gives the same run each time", () => {
   const first = runLinked(2, { primitives });
   expect(first.acknowledged).toBeGreaterThan(0);
   expect(runLinked(2, { primitives })).toEqual(first);

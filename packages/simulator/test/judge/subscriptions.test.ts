@@ -16,4 +16,4 @@ it("the copies equal the buckets, in seeds that take every rare path of a subscr
     for (const path of missing) if (sometimes[path] > 0) missing.delete(path);
   }
   expect([...missing]).toEqual([]);
-}, 900_000);
+});

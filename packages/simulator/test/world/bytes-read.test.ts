@@ -170,13 +170,13 @@ it("a clean start reads no records", () => {
   expect(new LoadedNode(ITEMS).restart().records).toBe(0);
 });
 
-describe("with ten times the data", { timeout: 120_000 }, () => {
+describe("with ten times the data", () => {
   let small: LoadedNode;
   let large: LoadedNode;
   beforeAll(() => {
     small = new LoadedNode(ITEMS);
     large = new LoadedNode(10 * ITEMS);
-  }, 300_000);
+  });
 
   it("a clean start reads no values, and still counts keys, tombstones and conflicts", () => {
     const { bytes, records } = large.restart(REAP_MS + IDLE_MS);

@@ -17,8 +17,8 @@ it("I1660: kept changes arrive, sums are exact unless an item has asked, and all
     Object.assign(met, sometimes);
   }
   expect(Object.keys(met)).toEqual(expect.arrayContaining(wanted));
-}, 1_800_000);
+});
 
 it("a seed gives the same run again", async () => {
   expect(await runOffline(5, { primitives })).toEqual(await runOffline(5, { primitives }));
-}, 600_000);
+});
