@@ -1,5 +1,5 @@
 // tier: more
-/** One bucket or table comes back from a backup into three running members (I971–I973). All tests restore from one backup. */
+/** One bucket or table comes back from a backup into three running members (I971–I973). All tests but the last two restore from one backup. */
 import { once } from "node:events";
 import { cp, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Http } from "./support/http.js";
-import { kvorum, spawnKvorum } from "./support/program.js";
+import { kvorum, restoreInProcess, spawnKvorum } from "./support/program.js";
 import { configure, contentOf, dynamodb, entriesOf, expectDone, JSON_TYPE, run, set } from "./support/restoring.js";
 import type { Answer } from "./support/restoring.js";
 import { until } from "./support/until.js";
@@ -18,7 +18,9 @@ const cluster = useCluster({ hasDynamodb: true });
 const http = (): Http => cluster().node(0).http;
 const path = (name: string): string => join(cluster().folder, name);
 const env = () => ({ TMPDIR: path("tmp"), KVORUM_URL: http().url });
-const restore = (...flags: string[]) => run(["restore", "--from", path("place"), ...flags], env());
+const restoreFrom = (place: string, ...flags: string[]) =>
+  run(["restore", "--from", path(place), ...flags], env(), restoreInProcess);
+const restore = (...flags: string[]) => restoreFrom("place", ...flags);
 const REPLACE = ["--replace", "--yes"];
 const call = (operation: string, request: object) => dynamodb(cluster().node(0), operation, request);
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
@@ -120,7 +122,6 @@ beforeAll(async () => {
   await mkdir(path("tmp"));
   const settings = {
     carts: { merge: { "/n": "sum" }, ttl: 86_400, changes: "values" },
-    many: { merge: { "/n": "sum" } },
     notes: { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] }, byOwner: { paths: ["/owner"] } } },
     prices: { conflicts: "lww", r: 1 },
     sales: { ordered: true },
@@ -134,7 +135,7 @@ beforeAll(async () => {
     for (const bucket of ["sales", "seats"]) await set(http(), `${kv(bucket, `k${at % 3}`)}?sort=${at || ""}`, at);
   }
   await http().put(kv("carts", "a/ü"), Buffer.from([0, 255]), { "content-type": "image/x-test" });
-  for (const bucket of ["carts", "many"]) for (const key of ["raced", "raced too"]) await race(bucket, key);
+  for (const key of ["raced", "raced too"]) await race("carts", key);
   await race("notes", "summed");
   for (const key of ["deleted", "deleted too"]) {
     await set(http(), kv("notes", key), { n: 1 });
@@ -142,8 +143,6 @@ beforeAll(async () => {
     await http().send("DELETE", kv("notes", key), context);
     await set(http(), kv("notes", key), { n: 2 }, context);
   }
-  const lines = range(MANY).map((n) => `${JSON.stringify({ key: `k${n}`, value: { n } })}\n`);
-  expectDone(await kvorum(["import", "many", "-", "--concurrency", "32"], { env: env(), stdin: lines.join("") }));
 
   const stream = { StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } };
   await call("CreateTable", tableOf("Orders", { ...stream, Tags: [{ Key: "team", Value: "shop" }] }));
@@ -206,7 +205,7 @@ it("under load, a bucket that a script has spoiled and a deleted table equal the
   expect(await contentOf(http(), "carts")).toEqual(spoiled);
 
   expectDone(await restore("--bucket", "carts", ...REPLACE), { ...counts, overwritten: 3, unchanged: 19 });
-  expectDone(await restore("--table", "Orders"), { added: 4, expired: 1 });
+  expectDone(await run(["restore", "--from", path("place"), "--table", "Orders"], env()), { added: 4, expired: 1 });
   const written = await stopLoad();
   expect(await contentOf(http(), "carts")).toEqual(saved["carts"]);
   expect(await merged("carts", "raced")).toEqual({ n: 13 });
@@ -343,7 +342,7 @@ it.each(["missing", "damaged"])("a %s file of the backup is reported, and the ta
   else await writeFile(file, (await readFile(file)).fill(7, 100, 110));
   await set(http(), kv("prices", "k1"), fault);
   const before = await dotsOf("prices");
-  const said = await run(["restore", "--from", place, "--bucket", "prices", ...REPLACE], env());
+  const said = await restoreFrom(fault, "--bucket", "prices", ...REPLACE);
   expect(said).toMatchObject({
     code: 5,
     detail: expect.stringMatching(/is damaged: it lacks n2.*Nothing was changed/),
@@ -351,12 +350,35 @@ it.each(["missing", "damaged"])("a %s file of the backup is reported, and the ta
   expect(await dotsOf("prices")).toEqual(before);
 });
 
+it("with a member down, a backup that lacks it is restored under another name", async () => {
+  await cluster().node(2).kill();
+  onTestFinished(async () => {
+    await cluster().node(2).start();
+    await cluster().settled();
+  });
+  expect(await run(["backup", "--to", path("partial")], env())).toMatchObject({ code: 6, state: "partial" });
+  const said = await restoreFrom("partial", "--bucket", "sales", "--as", "sales-copy");
+  expectDone(said, { state: "partial", stderr: expect.stringMatching(/lacks n3.*have every write/) });
+  expect(await contentOf(http(), "sales-copy")).toEqual(saved["sales"]);
+  expectDone(await restoreFrom("partial", "--table", "Orders", "--as", "Copy"));
+  expect(await tableContent("Copy")).toEqual(saved["Orders"]);
+});
+
+// The last test, because every later restore would have to open its many keys.
 it("after kill -9 nothing stays behind, and the same command finishes from the same backup", async () => {
+  await configure(http(), "many", { merge: { "/n": "sum" } });
+  for (const key of ["raced", "raced too"]) await race("many", key);
+  const lines = range(MANY).map((n) => `${JSON.stringify({ key: `k${n}`, value: { n } })}\n`);
+  expectDone(await kvorum(["import", "many", "-", "--concurrency", "32"], { env: env(), stdin: lines.join("") }));
+  const { settings, keys } = await contentOf(http(), "many");
+  const backUp = () => run(["backup", "--to", path("large")], env());
+  const backup = await backUp();
+  expectDone(backup);
   const client = await connect([cluster().node(0).peer]);
   onTestFinished(() => client.close());
   const earlier = await client.documents("many").get("k100");
   await http().delete("/v1/buckets/many");
-  const args = ["restore", "--from", path("place"), "--bucket", "many"];
+  const args = ["restore", "--from", path("large"), "--bucket", "many"];
   const child = spawnKvorum(args, { env: env() });
   await until(
     "the first keys are written",
@@ -369,29 +391,17 @@ it("after kill -9 nothing stays behind, and the same command finishes from the s
 
   // Meanwhile a client writes, and a newer backup is taken. A power cut has left a folder, whose process id is in use again.
   await set(http(), kv("many", "k1"), { n: -1 });
-  expectDone(await run(["backup", "--to", path("place")], env()));
+  expectDone(await backUp());
   await mkdir(join(path("tmp"), `kvorum-rehearsal-${process.pid}-abcdef`));
   await writeFile(join(path("tmp"), `kvorum-rehearsal-${process.pid}-abcdef`, ".in use"), "");
-  const repeated = await run(args, env());
-  expectDone(repeated, { backup: backupName, overwritten: 0 });
+  const repeated = await run(args, env(), restoreInProcess);
+  expectDone(repeated, { backup: backup["name"], overwritten: 0 });
   expect(repeated["added"]).toBeGreaterThan(0);
-  const { settings, keys } = saved["many"] as Answer;
   const kept = [{ ...keys["k1/"][0], value: '{"n":-1}' }];
   expect(await contentOf(http(), "many")).toEqual({ settings, keys: { ...keys, "k1/": kept } });
   expect(await merged("many", "raced")).toEqual({ n: 13 });
   expect(await readdir(path("tmp"))).toEqual([]);
-  expect(await run(args, env())).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
+  expect(await run(args, env(), restoreInProcess)).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
   await client.documents("many").put("k100", { n: 101 }, { context: earlier?.context });
   expect(await merged("many", "k100")).toEqual({ n: 101 });
-});
-
-it("with a member down, a backup that lacks it is restored under another name", async () => {
-  await cluster().node(2).kill();
-  expect(await run(["backup", "--to", path("partial")], env())).toMatchObject({ code: 6, state: "partial" });
-  const from = ["restore", "--from", path("partial")];
-  const said = await run([...from, "--bucket", "sales", "--as", "sales-copy"], env());
-  expectDone(said, { state: "partial", stderr: expect.stringMatching(/lacks n3.*have every write/) });
-  expect(await contentOf(http(), "sales-copy")).toEqual(saved["sales"]);
-  expectDone(await run([...from, "--table", "Orders", "--as", "Copy"], env()));
-  expect(await tableContent("Copy")).toEqual(saved["Orders"]);
 });

@@ -78,6 +78,23 @@ export function kvorum(args: readonly string[], options: RunOptions = {}): Promi
   return runInProcess(args, { ...cleanEnvironment(), ...env }, stdin, deadlineMs);
 }
 
+/**
+ * Like {@link kvorum}, for `restore --bucket` and `--table`, which stop the nodes that they start. Those nodes cost far less in the
+ * test's process, where V8 has already compiled them. The command takes its temporary folder from the real environment.
+ */
+export async function restoreInProcess(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
+  if (isLong) return kvorumAsProcess(args, options);
+  const { env = {}, deadlineMs = RUN_DEADLINE_MS } = options;
+  const before = process.env["TMPDIR"];
+  if (env["TMPDIR"] !== undefined) process.env["TMPDIR"] = env["TMPDIR"];
+  try {
+    return await runInProcess(args, { ...cleanEnvironment(), ...env }, "", deadlineMs);
+  } finally {
+    if (before === undefined) delete process.env["TMPDIR"];
+    else process.env["TMPDIR"] = before;
+  }
+}
+
 /** Like {@link kvorum}, for tests of the process itself: its start, pipes, memory or exit. */
 export async function kvorumAsProcess(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
   const child = spawnKvorum(args, options);

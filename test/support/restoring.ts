@@ -10,8 +10,12 @@ export type Answer = Record<string, any>;
 export const JSON_TYPE = { "content-type": "application/json" };
 
 /** The command's JSON document, with its exit code and messages. */
-export async function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Answer> {
-  const { code, stdout, stderr } = await kvorum([...args, "--json"], { env, deadlineMs: 240_000 });
+export async function run(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+  call = kvorum,
+): Promise<Answer> {
+  const { code, stdout, stderr } = await call([...args, "--json"], { env, deadlineMs: 240_000 });
   return { ...(JSON.parse(stdout.toString()) as Answer), code, stderr };
 }
 
