@@ -2,8 +2,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { parseBug, PatchError, readBugs, ROOT, type Bug } from "./bug.js";
+import { parseBug, PatchError, readBugs, ROOT, type Bug, type Finder } from "./bug.js";
 import { History } from "./history.js";
+import { Ledger } from "./ledger.js";
 import { changeOf, diffOf, filePatchesOf, textOf } from "./patch.js";
 import { BugSearch } from "./search.js";
 
@@ -12,6 +13,7 @@ const USAGE = `Usage: npm run bugs -- [NAME…] [options]
   [NAME…]            check that these bugs, or all, are found by what their patches name
   [NAME…] --long     also by the searches of \`Tier: long\`
   [NAME…] --renew    rewrite the patches that no longer apply, and list those that need a hand
+  --keep             enter the bugs that were found here into the ledger, so that CI replays only a sample of them
   NAME --save        save the uncommitted changes of the sources as this bug's patch; then undo them yourself
   NAME --revert FIX  save the reverse of the commit FIX as this bug's patch
 
@@ -22,6 +24,7 @@ const flag = { type: "boolean" } as const;
 const options = {
   long: flag,
   renew: flag,
+  keep: flag,
   save: flag,
   revert: text,
   bug: text,
@@ -38,6 +41,7 @@ async function main(args: string[]): Promise<void> {
   if (given.help) return console.log(USAGE);
   if (given.save || given.revert !== undefined) return save(names, given);
   const all = readBugs(ROOT);
+  if (given.keep) return console.log(`the ledger of found bugs has ${new Ledger(ROOT, all).keep()} entries`);
   const unknown = names.find((name) => !all.some((bug) => bug.name === name));
   if (unknown !== undefined) throw new PatchError(`no bug is named ${unknown}`);
   const bugs = all.filter(({ name }) => names.length === 0 || names.includes(name));
@@ -46,13 +50,13 @@ async function main(args: string[]): Promise<void> {
 
 async function check(bugs: readonly Bug[], given: Given): Promise<void> {
   const search = new BugSearch(ROOT, { expected: bugs, checksClean: true });
+  const ledger = new Ledger(ROOT, bugs);
+  const isWanted = (finder: Finder): boolean => given.long === true || finder.kind === "test" || !finder.isLong;
   process.on("exit", () => void search.close()).on("SIGINT", () => process.exit(130));
   await reportEach(bugs, "NOT FOUND", async (bug) => {
     const startMs = Date.now();
-    const findings = await search.find(
-      bug,
-      (finder) => given.long === true || finder.kind === "test" || !finder.isLong,
-    );
+    const findings = await search.find(bug, isWanted);
+    ledger.note(bug.finders.filter(isWanted));
     return [`found ${bug.name}, ${((Date.now() - startMs) / 1_000).toFixed(1)} s`, ...findings].join("\n    ");
   });
   await search.close();
