@@ -37,8 +37,8 @@ export const filesInFakeTime = (root) => unitFilesWith(/useFakeTimers/, root);
 
 /** The core's and the simulator's tests run in virtual time. The test of the simulator's command only waits for that command. */
 const COMPUTES = /^(packages\/(core|simulator)\/|test\/simulation\.test\.ts$)/;
-/** A time limit that a test or a suite sets for itself, and the tools for known bugs, whose runs of Vitest have one. */
-const DEADLINE = /\btimeout: |^ *}, [\d_]+\);|useFakeTimers|bugs\/search\.js/m;
+/** A test's own time limit, as an option or as its last argument. The tools for known bugs give one to their runs of Vitest. */
+const DEADLINE = /\btimeout: |^ *},\s+([\dA-Z_]+|count\(.*\)),?\s*\);|useFakeTimers|bugs\/search\.js/m;
 
 /** The slow files that only compute and have no deadline. They can wait for the CPU time that the other tests leave. */
 export function idleFiles(root) {

@@ -37,6 +37,7 @@ it("a slow file waits for idle CPU time only if it computes and has no deadline"
     "packages/core/test/quick.test.ts": "",
     "packages/core/test/option.test.ts": '// tier: more\nit("a", { timeout: 1_000 }, () => {});\n',
     "packages/core/test/argument.test.ts": '// tier: more\nit("a", () => {\n}, 1_000);\n',
+    "packages/core/test/wrapped.test.ts": '// tier: more\nit(\n  "a",\n  () => {\n  },\n  LIMIT_MS,\n);\n',
     "packages/server/test/sockets.test.ts": "// tier: more\n",
     "test/processes.test.ts": "// tier: more\n",
   });

@@ -100,5 +100,4 @@ test.each([3, 9, 27])(
     for (const bucket of ["available", "consistent"]) meter.put(bucket, "k", () => {});
     expect(world.until(() => meter.changes === 2 * nodes, 1_000)).toBe(true);
   },
-  300_000,
 );

@@ -142,44 +142,40 @@ describe("I917: a document reads the same until it expires as a whole", () => {
   test.each([
     { editor: "till", renewer: "hq" },
     { editor: "hq", renewer: "till" },
-  ])(
-    "so does one of $editor, over a chain of links",
-    ({ editor, renewer }) => {
-      const sites = new Sites();
-      for (const name of ["hq", "shop", "till"]) sites.found(name, 1, { reapIntervalMs: 1_000, gossipIntervalMs: 500 });
-      const write = (site: string, action: "put" | "touch", value: unknown, more: Partial<PutCommand>): void =>
-        expect(
-          sites.site(site).put("n1", "k", JSON.stringify(value), { contentType, document: { action }, ...more }).ok,
-        ).toBe(true);
-      write("hq", "put", ORDER, { ttlSeconds: 60 });
-      for (const [caller, to] of [
-        ["shop", "hq"],
-        ["till", "shop"],
-      ] as const) {
-        sites.link(caller, to, { keepDeletesMs: 8_000 });
-        sites.wait(caller, to);
-      }
-      const till = sites.site("till");
-      const atTill = (): void =>
-        editor === "till"
-          ? write("till", "put", PAID, { context: till.contextOf("n1", "k") })
-          : write("till", "touch", "", { ttlSeconds: 0 });
-      atTill();
-      till.stop("n1");
-      if (renewer === "hq") write("hq", "touch", "", { ttlSeconds: 0 });
-      else write("hq", "put", PAID, { context: sites.site("hq").contextOf("n1", "k") });
-      sites.timeline.run(200_000);
-      till.start("n1");
-      till.settle();
-      sites.wait("till", "shop");
-      sites.timeline.run(20_000);
-      for (const site of sites.all.values()) {
-        const { siblings } = site.stateOf(site.get("n1", "k"));
-        expect(showDocument(siblings, {}, testPrimitives)).toMatchObject({ value: PAID, questions: [] });
-      }
-    },
-    60_000,
-  );
+  ])("so does one of $editor, over a chain of links", ({ editor, renewer }) => {
+    const sites = new Sites();
+    for (const name of ["hq", "shop", "till"]) sites.found(name, 1, { reapIntervalMs: 1_000, gossipIntervalMs: 500 });
+    const write = (site: string, action: "put" | "touch", value: unknown, more: Partial<PutCommand>): void =>
+      expect(
+        sites.site(site).put("n1", "k", JSON.stringify(value), { contentType, document: { action }, ...more }).ok,
+      ).toBe(true);
+    write("hq", "put", ORDER, { ttlSeconds: 60 });
+    for (const [caller, to] of [
+      ["shop", "hq"],
+      ["till", "shop"],
+    ] as const) {
+      sites.link(caller, to, { keepDeletesMs: 8_000 });
+      sites.wait(caller, to);
+    }
+    const till = sites.site("till");
+    const atTill = (): void =>
+      editor === "till"
+        ? write("till", "put", PAID, { context: till.contextOf("n1", "k") })
+        : write("till", "touch", "", { ttlSeconds: 0 });
+    atTill();
+    till.stop("n1");
+    if (renewer === "hq") write("hq", "touch", "", { ttlSeconds: 0 });
+    else write("hq", "put", PAID, { context: sites.site("hq").contextOf("n1", "k") });
+    sites.timeline.run(200_000);
+    till.start("n1");
+    till.settle();
+    sites.wait("till", "shop");
+    sites.timeline.run(20_000);
+    for (const site of sites.all.values()) {
+      const { siblings } = site.stateOf(site.get("n1", "k"));
+      expect(showDocument(siblings, {}, testPrimitives)).toMatchObject({ value: PAID, questions: [] });
+    }
+  });
 
   test("a watcher hears of one expiry", () => {
     const document = new Document();

@@ -16,4 +16,4 @@ it("I1254: sums are exact unless an editor has asked, and saved editors show the
     Object.assign(met, sometimes);
   }
   expect(Object.keys(met)).toEqual(expect.arrayContaining(wanted));
-}, 1_800_000);
+});
