@@ -32,12 +32,12 @@ function checkout(patch = patchOf(FINDERS)) {
   return {
     put,
     read,
-    findAll() {
+    findAll: () => {
       const { ledger, finders } = read();
       ledger.note(finders);
     },
     /** The kinds of the finders that the ledger lacks. */
-    lacking() {
+    lacking: () => {
       const { ledger, finders } = read();
       return finders.filter((finder) => !ledger.has(finder) && ledger.isDue(finder)).map(({ kind }) => kind);
     },
