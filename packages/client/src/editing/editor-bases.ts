@@ -18,7 +18,6 @@ import { rebased, refuseDraft } from "../kinds/documents/drafts.js";
 import { EditorValues } from "./editor-values.js";
 import type { Document } from "../options/documents.js";
 import { EnteredFields, type Conflict } from "./own-sides.js";
-import { editedAlone } from "../kinds/documents/refused-merge.js";
 import type { DocumentSteps, Edit } from "../kinds/documents/steps.js";
 import { shownBy, type View } from "../kinds/documents/view.js";
 
@@ -327,7 +326,7 @@ export class EditorBases<T> {
     // is written as an update of that value. If two users create it concurrently, their values then have a common
     // ancestor, and can be merged.
     const initial = from.bytes === undefined ? before : undefined;
-    const only = from.alone && editedAlone(from.read, from.alone, bytes);
+    const only = from.alone?.only;
     const action = initial ? "update" : "put";
     const start = bytes === edited ? startOf(own)?.bytes : undefined;
     const edit = { action, bytes, contentType: JSON_TYPE, initial, start, only, read: from.read.body } as const;

@@ -128,7 +128,7 @@ describe("I920: a delete that has raced a change", () => {
   });
 });
 
-test("I633: the question of a schema outlives a form's save, but not the program's own merge", async () => {
+test("I633: the question of a schema outlives a form's save, which keeps the changes that it was not shown", async () => {
   const schema = z.object({ from: z.number(), to: z.number(), n: z.number() }).refine(({ from, to }) => from <= to);
   const spans = kv.documents("spans", { schema });
   await spans.put(
@@ -139,7 +139,8 @@ test("I633: the question of a schema outlives a form's save, but not the program
   const found = await spans.get("own");
   expect(paths(found)).toEqual([""]);
   await spans.put("own", { from: 3, to: 3, n: 1 }, found);
-  expect(await spans.get("own")).toMatchObject({ value: { from: 3, to: 3, n: 1 }, questions: [] });
+  expect(await spans.get("own")).toMatchObject({ value: { from: 3, to: 3, n: 1 } });
+  expect(asked(await spans.get("own"))).toEqual([["/from", 7, 3]]);
 });
 
 describe("I922: a merge above the limit of a value", () => {

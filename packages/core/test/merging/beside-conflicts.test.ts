@@ -119,9 +119,9 @@ it("keeps all candidates in bounded space through many writes, although the chan
   }
 });
 
-it("decides a conflict whose value changes or that is named, and no other", () => {
+it("decides a conflict that is left with one value or that is named, and no other", () => {
   const key = created().race(setting({ a: "1", b: "1", c: "1" }), setting({ a: "2", b: "2", c: "2" }));
-  expect(Object.keys(key.edit(setting({ a: "3" })).questions)).toEqual(["/fields/b", "/fields/c"]);
+  expect(Object.keys(key.edit(setting({ a: "1" })).questions)).toEqual(["/fields/b", "/fields/c"]);
   expect(key.edit(() => {}, undefined, 1, ["/fields/b"]).questions).toEqual({ "/fields/c": new Set("12") });
   expect(key.edit(setting({ c: "1" })).state.siblings).toHaveLength(1);
 });
@@ -164,8 +164,8 @@ it("closes a question that one writer decides or removes while another carries i
   const key = created()
     .race(side("1"), side("2"))
     .edit(setting({ b: "0" }));
-  key.race((list) => [(list.fields["a"] = "3"), list.todos.shift()], setting({ b: "1" }));
-  expect([key.questions, key.shown.fields, key.shown.todos.length]).toEqual([{}, { a: "3", b: "1" }, 2]);
+  key.race((list) => [(list.fields["a"] = "1"), list.todos.shift()], setting({ b: "1" }));
+  expect([key.questions, key.shown.fields, key.shown.todos.length]).toEqual([{}, { a: "1", b: "1" }, 2]);
 });
 
 it("replaces only the candidate that a writer had seen", () => {

@@ -54,7 +54,7 @@ it("does not merge the lines of one candidate into another", () => {
 it("does not offer decided candidates again when the decisions are carried too", () => {
   const key = new Asking({ t: 0 }, [{ t: 1 }, { t: 2 }]);
   const read = key.read();
-  for (const t of [3, 4]) key.save({ t }, read);
+  for (const t of [3, 4]) key.edit("decide", { "/t": t }, { read });
   key.save({ other: 1 });
   key.save({ stale: 1 }, read);
   expect(key.candidates).toEqual([[3, 4]]);
@@ -77,10 +77,10 @@ it("offers no further orders after concurrent additions", () => {
   expect(key.candidates).toMatchObject([{ length: 2 }]);
 });
 
-it("decides an order by a move of an element that only the older candidate has", () => {
+it("shows a move of an element that only the older candidate of an order has", () => {
   const key = new Asking(list("abc"), [list("bacx"), list("acb")]);
   key.save(list("xacb"));
-  expect(key.show()).toMatchObject({ value: list("xacb"), questions: [] });
+  expect(key.show()).toMatchObject({ value: list("xacb"), questions: [{ path: "/todos" }] });
 });
 
 it("keeps two orders that differ only in an element whose removal is in question", () => {
@@ -101,7 +101,7 @@ it("closes one of two questions that have more candidates than an entry has mark
     {},
     Array.from({ length: 18 }, (_, at) => ({ a: at, b: at })),
   );
-  key.save({ a: "decided" });
+  key.edit("decide", { "/a": "decided" });
   expect(key.show()).toMatchObject({ value: { a: "decided" }, questions: [{ path: "/b" }] });
 });
 

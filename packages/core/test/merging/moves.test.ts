@@ -183,10 +183,11 @@ describe("two different moves of one card with an id", () => {
     expect([shown(a), conflicts(a)]).toEqual(["bhdeafgc", [["cbhdeafg", "bhdeafgc"]]]);
   });
 
-  it("are resolved by a further move of that card, which keeps concurrent moves", () => {
+  it("stay a conflict after a further move of that card, which keeps concurrent moves", () => {
     const { a, b, late, write } = disputed();
     meet(write(a, "abdefcgh"), write(b, "bdefgahc"), late);
-    expect([shown(a), a.questions]).toEqual(["bfdecgah", {}]);
+    expect([shown(a), conflicts(a)]).toEqual(["bfdecgah", [["cbfdegah", "bfdecgah"]]]);
+    expect(write(a, "cbfdegah").questions).toEqual({});
   });
 
   it.each([
@@ -223,6 +224,7 @@ it("a move without a record is not dropped in favour of a recorded one", () => {
   b.put({ cards: Array.from("abdefghc", WITH_IDS.card) }, b.read(), { plain: true, node: b.node });
   expect(conflicts(meet(b, write(a, "cabdefgh")))).toEqual([["abdefghc", "cabdefgh"]]);
   expect(conflicts(a.save({ other: 1 }))).toEqual([["abdefghc", "cabdefgh"]]);
+  expect(conflicts(write(a, "cbadefgh"))).toEqual([["abdefghc", "cbadefgh"]]);
 });
 
 it("moves merge in a list inside an element, and in an export of it", () => {

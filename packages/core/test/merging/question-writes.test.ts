@@ -2,6 +2,105 @@
 import { describe, expect, it } from "vitest";
 import { meet, sites, type Site } from "./sites.js";
 
+describe.each([undefined, "off"] as const)("a scalar that two writers have set (changes: %s)", (changes) => {
+  function disputed(one: unknown = 70, other: unknown = 150, first: unknown = 0, rules = {}): [Site, Site, Site] {
+    const [a, b, c] = sites({ x: first }, rules, changes);
+    meet(a.save({ x: one }), b.save({ x: other }), c);
+    return [a, b, c];
+  }
+
+  const valuesOf = (site: Site): Set<unknown> => new Set(site.questions["/x"]);
+
+  it("keeps the other value through updates and saves", () => {
+    const [a] = disputed();
+    expect(a.update((value) => value.x++).questions).toEqual({ "/x": [70, 151] });
+    expect(a.save({ x: 3 }).save({ note: "" }).questions).toEqual({ "/x": [70, 3] });
+    expect([a.save({ x: null }).save({ x: [1] }).questions, a.state.siblings.length]).toEqual([{ "/x": [70, [1]] }, 2]);
+  });
+
+  it("keeps the other value under the rule `whole`", () => {
+    const [a] = disputed({ cents: 1, in: "EUR" }, { cents: 2, in: "JPY" }, {}, { "/x": "whole" });
+    expect(a.update(({ x }) => x.cents++).questions["/x"]).toEqual([
+      { cents: 1, in: "EUR" },
+      { cents: 3, in: "JPY" },
+    ]);
+  });
+
+  it.each([
+    ["Window seat. Paid.", ["Allergic to nuts", "Window seat. Paid."]],
+    ["Not Allergic to nuts", ["Allergic to nuts", "Not Allergic to nuts"]],
+    ["Window seat. Allergic to nuts.", undefined],
+    ["Allergic to nuts", undefined],
+  ])("after the note %s", (x, left) => {
+    const [a] = disputed("Allergic to nuts", "Window seat.", "");
+    expect([a.save({ x }).value.x, a.questions["/x"]]).toEqual([x, left]);
+  });
+
+  it("keeps a third value when a write equals the second", () => {
+    const [a, b, c] = sites({ x: 0 }, {}, changes);
+    expect(meet(a.save({ x: 1 }), b.save({ x: 2 }), c.save({ x: 3 })).save({ x: 1 }).questions).toEqual({
+      "/x": [2, 1],
+    });
+  });
+
+  it("keeps concurrent edits, also beside a resolution", () => {
+    const [a, b, c] = disputed();
+    expect(valuesOf(meet(a.save({ x: 1 }), b.save({ x: 2 })))).toEqual(new Set([70, 1, 2]));
+    expect(valuesOf(a.learn(c.decide({ "/x": 3 })))).toEqual(new Set([70, 1, 2, 3]));
+  });
+
+  it.runIf(changes === undefined)("does not get the edited value back from a write of another field", () => {
+    const [a, b] = disputed();
+    expect(meet(a.save({ x: 1 }), b.save({ note: "" })).questions).toEqual({ "/x": [70, 1] });
+    expect(a.show().questions[0]?.candidates.map(({ writer }) => writer)).toEqual(["a", "a"]);
+  });
+
+  it.runIf(changes === undefined)("names the writer and the site of each value after edits", () => {
+    const [, , c] = disputed();
+    const { siblings } = c.save({ x: 1 }).save({ x: 2 }).save({ note: "" }).state;
+    const names = { [0xabcdef0001]: "rome", [0xabcdef0002]: "oslo", [0xabcdef0003]: "bern" };
+    const { questions } = c.show({ ...c.read(), versions: siblings.map((each) => ({ ...each, sites: names })) });
+    expect(questions[0]?.candidates).toMatchObject([
+      { value: 70, writer: "a", site: "rome" },
+      { value: 2, writer: "c", site: "bern" },
+    ]);
+  });
+
+  it.each([
+    ["decide", (site: Site) => site.decide({ "/x": 1 })],
+    ["a patch that sets it", (site: Site) => site.patch({ set: { "/x": 1 } })],
+    ["a put without a context", (site: Site) => site.replace({ x: 1 })],
+    ["its removal", (site: Site) => site.update((value) => delete value.x)],
+  ])("is resolved by %s", (_, write) => {
+    const site = write(disputed()[0].save({ x: 5 }));
+    expect([site.questions, site.state.siblings.length]).toEqual([{}, 1]);
+  });
+
+  it("I2650: keeps six values if a history takes the others, and else all", () => {
+    const [a, b] = disputed();
+    for (let round = 1; round <= 5; round++) meet(a.save({ x: round }), b.save({ x: -round }));
+    const left = changes === "off" ? [70, 1, 2, 3, 4, 5, 9] : [1, 2, 3, 4, 5, 9];
+    expect([valuesOf(a.save({ x: 9 })), a.value.x]).toEqual([new Set(left), 9]);
+  });
+});
+
+it("a count that reaches the other count of its conflict does not end it", () => {
+  const sell = (site: Site): Site => site.update((value) => value.free--);
+  const [a, b] = sites({ free: 100 });
+  meet(sell(sell(sell(a))), sell(b));
+  expect(sell(a.save({ note: "" })).questions).toEqual({ "/free": [97, 98] });
+  expect(sell(a).questions).toEqual({ "/free": [97, 97] });
+  expect(sell(a).questions).toEqual({ "/free": [96, 96] });
+});
+
+it("an edit inside one conflicting object leaves the other's own value of that field", () => {
+  const [a, b, c] = sites({ o: { note: "", n: 0 } });
+  meet(c.save({ o: null }), a.save({ o: { note: "nuts", n: 0 } }), b.save({ o: { note: "window", n: 0 } }));
+  expect(a.save({ o: { note: "window, paid", n: 1 } }).questions).toEqual({
+    "/o": [null, { note: "nuts", n: 1 }, { note: "window, paid", n: 1 }],
+  });
+});
+
 describe("a sum that was set while a till was offline", () => {
   function stock(first: object | undefined = { n: 100 }, changes?: "off"): [Site, Site, Site] {
     const [office, till, other] = sites(first, { "/n": "sum" }, changes);
@@ -218,7 +317,7 @@ describe("two lists that were created without records", () => {
     });
   });
 
-  it.each([[["book", "pen"]], [["book", "ink", "pen"]], [null]])("are decided by %j", (l) => {
+  it.each([[["book", "pen"]], [["book", "ink", "pen"]]])("are decided by %j", (l) => {
     const site = carts()[0].save({ l });
     expect([site.value, site.questions]).toEqual([{ l }, {}]);
   });
@@ -249,9 +348,15 @@ describe("two lists that were created without records", () => {
     expect(a.update(({ l }) => l.pop()).questions).toEqual({ "/l": [["pen"], ["ink"]] });
   });
 
-  it("are decided by a new point", () => {
+  it("are not decided by null", () => {
+    expect(carts()[0].save({ l: null }).questions).toEqual({ "/l": [["book", "pen"], null] });
+  });
+
+  it.each([[[3, 7]], [[4, 5]]])("keep the other point when a write has the new point %j", (at) => {
     const [a, b] = sites({ at: [3, 4] });
-    expect(meet(a.save({ at: [5, 4] }), b.save({ at: [3, 6] })).save({ at: [3, 7] }).questions).toEqual({});
+    expect(meet(a.save({ at: [5, 4] }), b.save({ at: [3, 6] })).save({ at }).questions).toEqual({
+      "/at": [[5, 4], at],
+    });
   });
 });
 
@@ -275,13 +380,14 @@ describe("a part that one writer has removed and another has edited", () => {
     });
   });
 
-  it("gets no more candidates while its edits conflict again and again", () => {
+  it("keeps a few candidates, and shows the newest, while its edits conflict again and again", () => {
     const [a, b] = order();
     for (let round = 0; round < 8; round++) {
       for (const site of [a, b]) site.update(({ lines: [line] }) => [line.qty++, (line.by = site.name + round)]);
       meet(a, b);
     }
-    expect(a.questions["/lines/id=1"]).toEqual([undefined, { id: 1, qty: 18, by: "a7" }, { id: 1, qty: 18, by: "b7" }]);
+    const writers = ["a2", "a3", "a4", "a5", "a6", "a7", "b7"];
+    expect(a.questions["/lines/id=1"]).toEqual(writers.map((by) => ({ id: 1, qty: 18, by })));
   });
 
   it("is kept by a decision, with the edit that this has missed", () => {

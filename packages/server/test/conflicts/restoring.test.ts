@@ -45,7 +45,7 @@ test("later changes and other questions stay, and it can be undone", async () =>
 const todos = (text: string) => ({ todos: [{ id: "a" }, { id: "b", text, done: false }] });
 const order = (ids: string) => ({ list: ids.split("").map((id) => ({ id })) });
 
-test.each<[string, [object, object, object], object[], string, object]>([
+test.each<[string, [object, object, object], object[], string, object, "patch"?]>([
   [
     "the element that was removed around it returns",
     [todos("x"), todos("y"), todos("z")],
@@ -61,7 +61,7 @@ test.each<[string, [object, object, object], object[], string, object]>([
   [
     "an element that was removed later returns with its id",
     [todos("x"), todos("y"), todos("z")],
-    [todos("w"), { n: 1 }],
+    [{ todos: [{ id: "a" }, { id: "b", done: false }] }, { n: 1 }],
     '"y"',
     { n: 1, todos: [{ id: "b", text: "y" }] },
   ],
@@ -72,17 +72,18 @@ test.each<[string, [object, object, object], object[], string, object]>([
     "1",
     { a: { b: 1, c: 5 } },
   ],
-  ["a removal is a candidate", [{ a: 0 }, {}, { a: 2 }], [{ a: 3, b: 1 }], "", { b: 1 }],
+  ["a removal is a candidate", [{ a: 0 }, {}, { a: 2 }], [{ a: 3, b: 1 }], "", { b: 1 }, "patch"],
   [
     "an order keeps new elements",
     [order("abce"), order("bcae"), order("bcea")],
     [order("abced")],
     '["b","c","a","e"]',
     order("bcaed"),
+    "patch",
   ],
-])("%s", async (_, versions, later, candidate, expected) => {
+])("%s", async (_, versions, later, candidate, expected, patch) => {
   const { write, read, restore, shown } = document(...versions);
-  for (const value of later) write("put", value, read());
+  for (const value of later) write(patch ?? "put", value, patch ? {} : read());
   await restore(candidate);
   expect(await shown()).toEqual({ value: expected, open: [] });
 });

@@ -38,7 +38,6 @@ import { checkDecision, storedAnswers, type Answered } from "./checked-answers.j
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import type { DecideOptions, Document, SaveOptions } from "../../options/documents.js";
 import { deleting } from "../../calls/own-deletes.js";
-import { editedAlone } from "./refused-merge.js";
 import type { DocumentSteps, Edit } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
@@ -252,8 +251,8 @@ export class Editing<T> {
     const seen = given instanceof Promise ? await given : given;
     const bytes = draft ? rebased(draft, seen) : seen;
     const read = this.#hasSchema && !base ? (this.#lastRead ?? recentRead(context)?.read) : undefined;
-    const only =
-      read && read.siblings.length > 1 ? editedAlone(read, await steps.viewOf(read, deadline), bytes) : undefined;
+    // If the schema rejects the merge, the program has edited one sibling. The others have changes that it has not seen.
+    const only = read && read.siblings.length > 1 ? (await steps.viewOf(read, deadline))?.only : undefined;
     const edit = { action: "put", bytes, contentType: JSON_TYPE, only, base, operationId } as const;
     const done = writtenOf(options, await steps.write(key, edit, { ...options, context }, deadline));
     const name = newReadName(done.context === context ? readKinds.unstored : readKinds.value);

@@ -38,7 +38,7 @@ export interface View extends Held {
   readonly questions: readonly UnmergedPath[];
   /**
    * Set if the schema rejects the value that merging the siblings gives, but accepts one of the siblings. The program
-   * then sees just that sibling, and this is its dot. A write that edits the value normally sends the dot along, so
+   * then sees just that sibling, and this is its dot. A write that edits the value sends the dot along, so
    * that it replaces only that sibling, and the changes in the others are not lost.
    */
   readonly only?: string;

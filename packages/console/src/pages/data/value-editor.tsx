@@ -167,7 +167,7 @@ function effectOfSave({ siblings, reading }: StoredKey, config: BucketConfig | u
   if (config?.consistency === "consistent") return "Saves only if the key still has this version.";
   if (config?.conflicts === "lww") return "Replaces the key's value.";
   return reading?.isDocument && reading.questions > 0
-    ? "Saves your changes. A conflict stays unresolved unless you change its field."
+    ? "Saves your changes. A conflict stays unresolved, even if you change its field."
     : "Replaces the value that is shown, and nothing newer.";
 }
 

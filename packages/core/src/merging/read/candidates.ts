@@ -7,10 +7,11 @@
  */
 import type { TextCodec } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
-import { sameJson, type Json } from "../values/json.js";
+import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { CANDIDATE_MARKS_MAX, carriedBy, isEditedCandidate, marksOfChanges } from "../record/carried.js";
+import { ARRIVED, noteOf } from "../record/intents.js";
 import { sameMarks, unionOf, type Marks } from "../record/marks.js";
-import type { MarkedCandidate } from "../record/record.js";
+import type { MarkedCandidate, PathEntry } from "../record/record.js";
 import { setterOf } from "./setter.js";
 import { siteField } from "./settings.js";
 import type { Side } from "./merge-path.js";
@@ -72,9 +73,14 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
     // ended.
     const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
-    return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };
+    const isComputed = isJsonNumber(at.value) && holders.some((each) => wasComputed(each.at.node?.entry));
+    return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts, isComputed };
   });
   return marked.reverse();
+}
+
+function wasComputed(entry: PathEntry | undefined): boolean {
+  return entry !== undefined && (carriedBy(entry)?.isEqual ?? noteOf(entry) > ARRIVED);
 }
 
 function holdersOf({ versions }: Candidate, sides: readonly Side[]): Side[] {

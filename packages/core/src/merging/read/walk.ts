@@ -267,8 +267,8 @@ export class Walk {
    * merged into one value again.
    *
    * Ada's and Bob's edits may conflict with each other. The group of the newest conflicting value then gives two
-   * conflicting values, one with each edit. The other groups just take the newer edit. That loses neither edit, because
-   * a writer's edit is applied to every conflicting value, so the newest group has both.
+   * conflicting values, one with each edit. A writer's edit is applied to every conflicting value that it fits, so
+   * another group normally has the same two edits, and just takes the newer one.
    */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     if (branches[0]?.length === sides.length) {
@@ -278,13 +278,19 @@ export class Walk {
     const kind = carriesUnknown(sides) ? "unknown" : "conflict";
     const merged = kind === "conflict" ? this.#mergeAlike(path, sides) : [];
     const others = branches.filter(([first]) => !merged.some(({ group }) => group?.includes(first as Side)));
-    for (const group of others) {
-      for (let choice = 0, hasMore = true; hasMore && choice < group.length; choice++) {
-        const { side, open } = this.#mergeGroup(path, group, choice);
-        merged.unshift(side);
-        hasMore = group === others.at(-1) && open.some(({ candidates }) => candidates.length > choice + 1);
-      }
-    }
+    const offered: OpenPath[] = [];
+    const isOffered = ({ path: inner, candidates }: OpenPath): boolean =>
+      candidates.every(({ value }) =>
+        offered.some((each) => each.path === inner && each.candidates.some((one) => sameJson(one.value, value))),
+      );
+    const results = others.toReversed().flatMap((group) => {
+      const { side, open } = this.#mergeGroup(path, group, 0);
+      const further = open.filter((each) => !isOffered(each));
+      offered.push(...further);
+      const length = Math.min(group.length, Math.max(1, ...further.map(({ candidates }) => candidates.length)));
+      return Array.from({ length }, (_, at) => (at === 0 ? side : this.#mergeGroup(path, group, at).side)).reverse();
+    });
+    merged.unshift(...results);
     return this.#ask(path, withMerged(sides, merged), kind, sides);
   }
 

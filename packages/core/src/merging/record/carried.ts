@@ -15,7 +15,7 @@
  */
 import { sameJson, type Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
-import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
+import { MARKS_MAX, NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 import {
   eachEntry,
   type ChangeNode,
@@ -39,7 +39,7 @@ export interface Carried {
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
-  /** Whether the conflict is between equal values that stand for different changes (read/equal-changes.ts). */
+  /** Whether the value stands for changes of its own, even if another conflicting value equals it (read/equal-changes.ts). */
   readonly isEqual: boolean;
   /**
    * The value that the path had before the conflict, as the record stores it. `{ kind: "open" }` means that it is not
@@ -54,7 +54,12 @@ interface At {
   readonly ownMarks: Marks;
 }
 
+/** The most values of one conflict that a write stores again. Each costs a copy of the document. */
+export const CANDIDATES_MAX = 6;
 export const CANDIDATE_MARKS_MAX = 8;
+
+/** A placeholder for the instance of the node that coordinates the write which is being recorded. */
+export const OWN_SETTER = -1;
 
 const OPEN: Kept = { kind: "open" };
 /** The numbers by which a carried entry tells a conflict of the kind `unknown`, and one between equal values. */
@@ -70,17 +75,20 @@ const EQUAL = 1;
  * then seem to have resolved the conflict differently, and that release still reports a conflict.
  */
 export function carriedEntry(
-  { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
+  { marks, origin, stamp, setter, isComputed, edited, provenance }: MarkedCandidate,
   value: Json | undefined,
   question: OpenPath,
   ancestor: Kept = OPEN,
 ): PathEntry {
   const isAbsent = value === undefined;
-  const place = origin.findIndex(({ actor }) => actor.instance === setter);
-  const kind = question.kind === "unknown" ? UNKNOWN : hasEqualValues(question) ? EQUAL : undefined;
+  // The setter is stored as the index of its dot in `origin`. If it has none there, its instance follows all indexes.
+  const index = setter === OWN_SETTER ? 0 : origin.findIndex(({ actor }) => actor.instance === setter);
+  const place = index >= 0 ? index : setter === undefined ? undefined : MARKS_MAX + setter;
+  const kind =
+    question.kind === "unknown" ? UNKNOWN : isComputed === true || hasEqualValues(question) ? EQUAL : undefined;
   const earlier = [
     { since: edited === undefined ? marks : OWN, kept: OPEN, at: kind },
-    { since: origin, kept: ancestor, at: place < 0 ? undefined : place },
+    { since: origin, kept: ancestor, at: place },
   ];
   const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
   return { marks: OWN, removals, isExact: true, isAbsent, stamp, earlier, tally: undefined, provenance };
@@ -111,7 +119,8 @@ export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): P
 export function carriedBy(entry: PathEntry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
-  const setter = second.since[second.at ?? Infinity]?.actor.instance;
+  const { at: place = -1 } = second;
+  const setter = second.since[place]?.actor.instance ?? (place < MARKS_MAX ? undefined : place - MARKS_MAX);
   const kind = first.at === UNKNOWN ? "unknown" : "conflict";
   return { since: first.since, origin: second.since, setter, kind, isEqual: first.at === EQUAL, ancestor: second.kept };
 }

@@ -83,6 +83,8 @@ export interface MarkedCandidate extends Candidate {
    * conflict was open.
    */
   readonly parts: ChangeNode | undefined;
+  /** Whether an update has computed this value, so that an equal value may stand for other changes. */
+  readonly isComputed?: boolean;
   /** Set if the write that is being recorded edits the candidate. `from` is its value before the edit. */
   readonly edited?: { readonly from: Json | undefined };
 }

@@ -9,13 +9,14 @@
  * The combined rival reuses the items of one original rival, with their identities. New items would multiply, because
  * two sites that combine the same rivals would each create their own.
  */
+import { CANDIDATES_MAX } from "../record/carried.js";
 import { OWN, sameMarks, unionOf } from "../record/marks.js";
 import { withPartsOf } from "../values/containment.js";
 import { canonicalJson } from "../values/json.js";
 import type { Disputing } from "./rivals.js";
 import { haveSameKeys, idOf, keysOfItems, type Item, type SequenceKind } from "./sequence.js";
 
-const RIVALS_MAX = 5;
+const RIVALS_MAX = CANDIDATES_MAX - 1;
 
 /**
  * Limits the rivals of a conflict in a list or a text to `RIVALS_MAX`, by combining the oldest into one. A combined

@@ -57,18 +57,6 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   return 0;
 }
 
-/**
- * Whether a write may have dropped one number at one end of a list and added one at the other, as in a list of the
- * latest readings. Lists that are short enough to be a typical tuple, such as a point, never count.
- *
- * This accepts more than {@link shiftOf}, which rejects a list that mostly repeats one number. From `[0, 0, 0, 0, 0]`
- * to `[0, 0, 0, 0, 7]`, the writer may have replaced the whole tuple, or may have dropped the first 0 and appended 7.
- * Replacing a tuple resolves its conflict, so the caller uses this test to leave the conflict open in case of doubt.
- */
-export function mayBeShift(old: Old, next: readonly Content[]): boolean {
-  return old.length - 1 > TUPLE_MAX && (follows(old, next, 1) || follows(next, old, 1));
-}
-
 function follows(rest: Old, start: Old, by: number): boolean {
   return rest.slice(by, -1).every(({ key }, at) => key === start[at]?.key);
 }
@@ -77,7 +65,7 @@ function mostEqual(items: readonly Content[]): number {
   return [...countsOf(keysOfItems(items)).values()].reduce((a, b) => Math.max(a, b));
 }
 
-export function areEquallyManyNumbers(old: Old, next: readonly Content[]): boolean {
+function areEquallyManyNumbers(old: Old, next: readonly Content[]): boolean {
   const areNumbers = (items: readonly Content[]): boolean =>
     items.slice(0, -1).every(({ value }) => isJsonNumber(value));
   return old.length === next.length && areNumbers(old) && areNumbers(next);

@@ -22,6 +22,7 @@ import { withCandidates, withConflictsOfLists, type Choice } from "./candidate-v
 import { afterMigration, afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
 import { migratedDepth } from "./derived.js";
 import { rebased } from "./rebasing.js";
+import { CANDIDATES_MAX } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } from "../record/record.js";
 import { Trail } from "../record/trail.js";
@@ -40,6 +41,11 @@ export interface BesideOptions extends RecordOptions, Meaning {
    * the writer was not shown. This encodes the values of those further versions. The default is compact JSON.
    */
   readonly encode?: (value: Json) => Uint8Array;
+  /**
+   * Set if the key's history keeps the conflicting values that the write drops. A conflict with too many then loses its
+   * oldest, so that writers who never resolve it cannot make the key too large to write (I2650).
+   */
+  readonly hasHistory?: boolean | undefined;
 }
 
 /**
@@ -84,10 +90,11 @@ export function besideConflicts(
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
-    const { carried, provenance } = isMigrated
+    const { carried: all, provenance } = isMigrated
       ? afterMigration(question, value)
       : afterWrite(here, here.rules.rule, question, value, intent);
-    if (carried.length === 0) return { provenance };
+    if (all.length === 0) return { provenance };
+    const carried = options.hasHistory === true ? all.slice(-CANDIDATES_MAX) : all;
     waiting.set(question, {
       ...question,
       candidates: isRecorded || isMigrated ? carried : withEditInAll(here, carried, intent),

@@ -3,7 +3,7 @@
  * history can keep them. It also restores such a value (I924, I925, decision 56).
  *
  *     before      { "price": 4, "name": "pen" }, with a conflict at /price between 3 and 4
- *     written     { "price": 5, "name": "pen" }
+ *     saved       { "name": "pen" }
  *     discarded   3 at /price. The writer was shown 4, so that is not listed.
  *     restored    { "price": 3, "name": "pen" }
  */

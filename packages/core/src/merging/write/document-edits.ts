@@ -5,7 +5,8 @@
  *     { "price": 4, "name": "pen" }
  *
  *     put of "name": "nib", after a read   two versions, and the conflict stays open (beside-conflicts.ts)
- *     put of "price": 5, after a read      one version, and the history keeps the discarded 3 (discards.ts)
+ *     put of "price": 5, after a read      two versions, and the conflict is between 3 and 5 (question-writes.ts)
+ *     patch of "price": 5                  one version, and the history keeps the discarded 3 (discards.ts)
  *     decide { "/price": 3 }               one version: { "price": 3, "name": "pen" }
  */
 import { equalBytes, type TextCodec } from "../../base/bytes.js";
@@ -34,6 +35,7 @@ import type { PatchType } from "../values/patch.js";
 import { isOvertaken } from "./overtaken.js";
 import { recordOfForgottenRead, unreachedRead } from "./forgotten-reads.js";
 import { initialOfPatch, meaningOfPatch, patched } from "./patching.js";
+import { CANDIDATES_MAX } from "../record/carried.js";
 import { changesOfWrite } from "../record/earlier-values.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
@@ -122,10 +124,15 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     if (input.argument.ifExists === true && valuesOf(input.versions).length === 0) return NO_VALUE;
     const editor = new Editor(input, primitives);
     const made = editor[input.argument.action]();
-    const mayDiscard = input.argument.action !== "decide" && input.argument.action !== "touch";
+    const mayDiscard = isKeptInHistory(input.argument);
     return made.ok ? ok({ versions: made.value, mayDiscard, keepsContext: editor.keepsContext }) : made;
   },
 };
+
+/** Whether the key's history keeps the conflicting values that this kind of write discards. */
+function isKeptInHistory({ action }: DocumentEdit): boolean {
+  return action !== "decide" && action !== "touch";
+}
 
 /**
  * Whether an update must be rejected because the key has a version that its writer has not read. The client then reads
@@ -175,7 +182,8 @@ class Editor {
     private readonly primitives: Primitives,
   ) {
     const { text, keyedHash, mergeText } = primitives;
-    this.#options = { text, keyedHash, mergeText, changes: input.changes };
+    const hasHistory = input.changes !== "off" && isKeptInHistory(input.argument);
+    this.#options = { text, keyedHash, mergeText, changes: input.changes, hasHistory };
   }
 
   update(): Versions {
@@ -465,7 +473,8 @@ class Editor {
     // To reduce the number of siblings, this function merges them and writes the result back. But if conflicts stay
     // open, that write needs one version for each conflicting value. So it saves space only if each conflict has
     // clearly fewer values than the key has versions now.
-    const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
+    const most = this.#options.hasHistory === true ? CANDIDATES_MAX : Infinity;
+    const saves = shown.questions.every(({ candidates }) => Math.min(candidates.length, most) < 0.75 * values.length);
     if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
     return this.#write(this.#baseOf(versions), written, keptExpiry(this.input), { isSettled: undefined });
@@ -577,7 +586,7 @@ class Editor {
     const isLatest = seen === undefined || versions === standing;
     // Copy the options field by field. A spread that adds fields gives each object a different hidden class, which
     // makes V8 slow.
-    const { text, keyedHash, mergeText } = this.#options;
+    const { text, keyedHash, mergeText, hasHistory } = this.#options;
     // A creation from a default may meet another, whose writer knew of other deletes. Only the default is common to both.
     const isConcurrent =
       options?.initial !== undefined ||
@@ -591,6 +600,7 @@ class Editor {
       writeId,
       isSettled: isLatest ? isSettled : undefined,
       intent: INTENTS[argument.action],
+      hasHistory,
     };
     return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
       value: each.value,

@@ -43,7 +43,7 @@ export interface ThreeValues {
   readonly saved: Json;
   /**
    * The open conflicts of the `present` document that the writer cannot have seen when it read `base`. Its put must not
-   * resolve these by accident.
+   * replace a value of these.
    */
   readonly unseen: readonly OpenPath[];
 }
@@ -59,7 +59,7 @@ export function editOfBase(values: ThreeValues, rules: MergeRules, options: Reco
     value: question.candidates.find(({ versions }) => versions.includes(side))?.value,
   });
   // Find the open conflicts that the writer has not seen, and at whose paths it has saved a new value. An ordinary
-  // write of that value would resolve them, and discard values that the writer never saw. So the saved value becomes
+  // write of that value would replace the newest conflicting value, which the writer may never have seen. So the saved value becomes
   // one more conflicting value there.
   const assigned = unseen.filter(
     (each) =>
@@ -78,8 +78,8 @@ export function editOfBase(values: ThreeValues, rules: MergeRules, options: Reco
 }
 
 /**
- * Whether a write to this conflict's path would count as an edit of all its conflicting values, which leaves the
- * conflict open. That is so for a counter, a text, an object and a list. Any other write resolves the conflict.
+ * Whether a write to this conflict's path would count as an edit of all its conflicting values. That is so for a counter,
+ * a text, an object and a list. Any other write replaces the newest value.
  */
 function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules): boolean {
   const { rule } = steps.reduce((at, step) => at.below(step), RulesAt.root(rules));

@@ -1,31 +1,32 @@
 /**
- * Decides what a write does to an open conflict. It resolves the conflict only if it says so, or if no conflicting
- * value is lost by that. Any other edit is applied to each conflicting value that it fits (I622, I906, decision 84).
+ * Decides what a write does to an open conflict. It resolves the conflict only if it says so, removes the path, or loses
+ * none of the conflicting changes (I622, decision 84). Any other edit changes the value that its writer was shown, and
+ * is applied to each other conflicting value that it fits (I906).
  *
  * For example, a counter was 100. One writer has set it to 500, and another has subtracted 1, so 500 and 99 are in
  * conflict. The next writer is shown 99.
  *
  * - If it writes 98, it has subtracted 1. That applies to both values, so the conflict stays open, between 499 and 98.
- * - If it writes 500, it has chosen the other value, which resolves the conflict.
+ *   Without the rule `sum`, the edit fits only the shown value, and the conflict is between 500 and 98.
+ * - If it writes 500, only that value is left, which resolves the conflict.
  * - If it writes 499, its value has both changes, which also resolves the conflict.
  */
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
-import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
+import { isJsonList, isJsonNumber, isJsonObject, sameJson, type Json } from "../values/json.js";
 import type { PathStep } from "../values/paths.js";
 import { emptyLike, isOfKind, rebased } from "./rebasing.js";
 import { keysOf } from "../read/orders.js";
-import { hasEqualValues } from "../record/carried.js";
+import { hasEqualValues, OWN_SETTER } from "../record/carried.js";
 import { amountIn } from "../record/cursor.js";
-import { OWN } from "../record/marks.js";
-import type { Provenance } from "../record/provenance.js";
+import { OWN, OWN_STAMP } from "../record/marks.js";
+import type { Provenance, Run } from "../record/provenance.js";
 import type { MarkedCandidate, CarriedConflict } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
-import { areEquallyManyNumbers, isTupleChange, mayBeShift } from "../sequences/tuples.js";
-import { hasChangesOfRival } from "../values/containment.js";
-import { matched } from "../sequences/matching.js";
-import { contentsOf, keysOfItems, sequenceKind, sequenceOf } from "../sequences/sequence.js";
+import { isTupleChange } from "../sequences/tuples.js";
+import { hasChangesOfRival, hasEveryChange } from "../values/containment.js";
+import { contentsOf, sequenceKind, sequenceOf } from "../sequences/sequence.js";
 import { hasDisputedMove, movesAfter, withDisputesSettled } from "../sequences/moved-ids.js";
 import { inSameOrder, takeApart } from "../values/shapes.js";
 import type { OpenPath, RecordOptions } from "../types.js";
@@ -56,8 +57,8 @@ export interface Intent {
   /** Whether the write is an update, whose function has derived the new value from the shown one. */
   readonly isComputed?: boolean;
   /**
-   * Whether the write has incremented the number at this path, which is at or below the conflict. False means that it
-   * has assigned the number.
+   * Whether the write's change at this path, which is at or below the conflict, is an edit of the shown value, such as an
+   * increment. False means that a patch has assigned the path.
    */
   readonly isCounted: (trail: Trail) => boolean;
 }
@@ -71,6 +72,8 @@ export interface AfterWrite {
   /** If the write has resolved a conflict about a list or a text: the identities of the items in the written value. */
   readonly provenance?: Provenance | undefined;
 }
+
+const NOW = OWN_STAMP as MarkedCandidate["stamp"];
 
 export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
 
@@ -114,15 +117,26 @@ export function afterWrite(
   const { candidates } = question;
   const shown = candidates.at(-1) as MarkedCandidate;
   const isEdited = !sameJson(shown.value, next);
-  const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
-  if (hasEqualValues(question)) {
+  const isReplaced =
+    isEdited && next !== undefined && !intent.decides && replaces(trail, rule, shown.value, next, intent);
+  if (hasEqualValues(question) && (!isReplaced || intent.isComputed === true)) {
     // The values of this conflict are equal, so an edit fits all of them alike, and they have no items in dispute. An
     // update only counts on from them. If it ended the conflict, nothing would tell of the change that is missing.
-    const staysOpen = !decides || (intent.isComputed === true && !intent.decides && next !== undefined);
+    const closes = intent.decides || (isEdited && (next === undefined || hasAllCounts(question, rule, next, intent)));
     const edit = isEdited ? { value: next, edited: { from: shown.value } } : undefined;
-    return { carried: staysOpen ? candidates.map((each) => ({ ...each, ...edit, provenance: undefined })) : [] };
+    return { carried: closes ? [] : candidates.map((each) => ({ ...each, ...edit, provenance: undefined })) };
   }
-  const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
+  const isLost = (rival: MarkedCandidate): boolean => !isContained(trail, question, rival, next, intent);
+  const losesNothing = (): boolean =>
+    hasAllCounts(question, rule, next, intent) || (candidates.length > 1 && !candidates.slice(0, -1).some(isLost));
+  const decides = intent.decides || (isEdited && (next === undefined || losesNothing()));
+  if (isReplaced && !decides) {
+    const others = candidates.length === 1 ? candidates : candidates.slice(0, -1).filter(isLost);
+    return { carried: withShownReplaced(others, { ...shown, isComputed: computes(shown.value, next, intent) }, next) };
+  }
+  // Readers are shown the newest value. An edited one keeps its time, unless that would not tell it from another.
+  const stamp = candidates.at(-2)?.stamp === shown.stamp ? NOW : shown.stamp;
+  const own = isEdited ? { ...shown, value: next, stamp, provenance: undefined, edited: { from: shown.value } } : shown;
   // It is possible for a conflict to have just one distinct value: two writers may each have changed a counter from 10
   // to 9, and the merge could not tell whether to add the changes up. To keep such a conflict open, that value must be
   // stored in two versions.
@@ -146,6 +160,25 @@ export function afterWrite(
   // write as its last change. Release 0.3 knows nothing of edits during a conflict. It would see one value from this
   // write and others from writes that this writer had seen, and conclude that the edited value has replaced them.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
+}
+
+/**
+ * The conflicting values after a write has put `next` in the place of the one that it was `shown`. `next` is the
+ * writer's own value, and the newest. The `others` keep their writers and times.
+ *
+ * In the change record, this write becomes the origin of all of them. So they supersede the copies that concurrent writes
+ * have stored unchanged, among which is the replaced value. And a concurrent resolution, which has not seen `next`, does
+ * not drop it. The others cannot keep their old origins: `next` has seen those, and would supersede them.
+ */
+function withShownReplaced(others: readonly MarkedCandidate[], shown: MarkedCandidate, next: Json): MarkedCandidate[] {
+  const own = { ...shown, value: next, stamp: NOW, setter: OWN_SETTER };
+  return [...others, own].map((each) => ({
+    ...each,
+    marks: OWN,
+    origin: OWN,
+    provenance: undefined,
+    parts: undefined,
+  }));
 }
 
 /**
@@ -173,25 +206,33 @@ function withIncrements(
 }
 
 /**
- * Applies a write to a conflict about the order of a list. The conflict stays open if the write only moves elements
- * whose positions are not disputed (I1472).
+ * Applies a write to a conflict about the order of a list. Moves of undisputed elements reach all conflicting orders
+ * through the merge (I1472). A further move of a disputed element changes only the order that was shown.
  */
 function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], intent: Intent): AfterWrite {
   const shown = candidates.at(-1) as MarkedCandidate;
-  const rivals = candidates.slice(0, -1);
   if (!intent.decides && sameJson(shown.value, next)) return { carried: candidates };
+  const rivals = candidates.slice(0, -1).filter(({ value }) => !inSameOrder(keysOf(value), keysOf(next)));
+  const closes = intent.decides || rivals.length === 0;
   const old = shown.provenance;
-  if (!hasDisputedMove(old) || !rivals.every(({ provenance }) => hasDisputedMove(provenance))) return { carried: [] };
+  if (!hasDisputedMove(old) || !candidates.every(({ provenance }) => hasDisputedMove(provenance)))
+    return { carried: closes ? [] : withShownReplaced(rivals, shown, next) };
   const moves = movesAfter(trail, old, shown.value as Json[], next);
   const disputed = new Set(old.runs.flatMap((run) => (run.disputed.length > 0 ? run.name : [])));
-  const decides =
-    intent.decides ||
-    !hasDisputedMove(moves) ||
-    moves.runs.some(({ born, name }) => born === OWN && disputed.has(name)) ||
-    rivals.some(({ value }) => inSameOrder(keysOf(value), keysOf(next)));
-  if (decides) return { carried: [], provenance: withDisputesSettled(moves) };
-  const own = { ...shown, value: next, provenance: moves, edited: { from: shown.value } };
-  return { carried: [...rivals.map((each) => ({ ...each, edited: { from: each.value } })), own] };
+  const again = new Set(moves.runs.flatMap(({ born, name }) => (born === OWN && disputed.has(name) ? name : [])));
+  if (closes || (again.size === 0 && !hasDisputedMove(moves)))
+    return { carried: [], provenance: withDisputesSettled(moves) };
+  // The writer has seen the moves behind the other orders, so its own move of such an element would supersede them. They
+  // stay in conflict with it if they count as moves of this write too.
+  const renewed = (run: Run): Run => (again.has(run.name) ? { ...run, born: OWN, changed: OWN, disputed: OWN } : run);
+  const carried = (each: MarkedCandidate, value: Json | undefined, { runs, ...rest }: Provenance): MarkedCandidate => ({
+    ...each,
+    value,
+    provenance: { ...rest, runs: runs.map(renewed) },
+    edited: { from: each.value },
+  });
+  const others = rivals.map((each) => carried(each, each.value, each.provenance as Provenance));
+  return { carried: [...others, carried(shown, next, moves)] };
 }
 
 /**
@@ -218,7 +259,9 @@ function afterSequences(
   const kind = sequenceKind(last?.value, rule);
   if (last?.value === undefined || kind === undefined || (last !== own && (decides || own !== shown))) return undefined;
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
-  const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
+  // The positions in a tuple have a meaning, so a new tuple does not contain a rival just by having its numbers.
+  const mayClose = !isRelative && !isNewTuple(shown, last.value);
+  const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose };
   const after = afterDispute(start, sequences.slice(0, -1), write);
   // `afterDispute` has applied the write to the conflicting lists or texts, and returned edited copies of those that
   // remain. Now match each copy with its original. A conflicting value has an array `versions`, the indexes of the
@@ -230,52 +273,52 @@ function afterSequences(
 }
 
 /**
- * Whether the written value `next` resolves the conflict, instead of being an edit of the conflicting value that the
- * writer was shown. `next` must differ from the shown value.
- *
- * For example, a value that equals another conflicting value is a choice of that one. And an assigned scalar resolves
- * the conflict because it would overwrite each conflicting value alike, so that no difference is left.
+ * Whether the written value `next` takes the place of the `shown` one as a whole, as a new scalar does. Otherwise it is
+ * an edit that can be applied to other conflicting values too: of a counter, a text, a list or an object.
  */
 function replaces(
   trail: Trail,
   rule: PathRule | undefined,
-  question: CarriedConflict,
+  shown: Json | undefined,
   next: Json,
-  intent: Intent,
+  { isCounted }: Intent,
 ): boolean {
-  const { candidates } = question;
-  const shown = candidates.at(-1)?.value;
   if (isWholeRule(rule)) return true;
-  const isChosen = !intent.isRelative && candidates.some(({ value }) => sameJson(value, next));
-  if (isChosen && !(sequenceKind(next, rule) && onlyRemoves(shown, next))) return true;
-  const amount = amountIn(next, rule);
-  if (amount !== undefined) {
-    if (!intent.isCounted(trail) || (shown !== undefined && amountIn(shown, rule) === undefined)) return true;
-    const all = intent.isRelative ? undefined : withAllChanges(question, rule);
-    return all !== undefined && compareDecimals(all, amount) === 0;
-  }
+  if (amountIn(next, rule) !== undefined)
+    return !isCounted(trail) || (shown !== undefined && amountIn(shown, rule) === undefined);
   if (typeof next === "string" && rule === "text") return shown !== undefined && typeof shown !== "string";
   const old = shown ?? emptyLike(next);
-  if (shown === null || !isOfKind(old, next)) return true;
-  return isJsonObject(next)
-    ? takeApart([old, next], rule) === undefined
-    : rule !== "set" && assignsTuple(candidates, next);
+  return shown === null || !isOfKind(old, next) || (isJsonObject(next) && takeApart([old, next], rule) === undefined);
 }
 
 /**
- * Whether the list `next` replaces a tuple of numbers, such as a point. That is assumed if it has as many numbers as
- * the conflicting value that the writer was shown, and is not that value shifted, as a list of the latest readings
- * would be. Replacing a tuple is an assignment, which resolves the conflict, whereas any other edit of a list leaves it
- * open.
- *
- * In case of doubt the result is false: if some conflicting value has another length, or if the numbers may only have
- * shifted by one position.
+ * Whether the written value `next` makes another conflicting value (`rival`) needless. It does if it equals the rival. So
+ * does a string in which the writer has merged the rival with the shown value by hand. Having the rival's words is not
+ * enough for that: "not paid" in the place of "open" has nothing to do with the rival "paid".
  */
-function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
-  const shown = candidates.at(-1) as MarkedCandidate;
-  const contents = contentsOf(next);
-  if (!isNewTuple(shown, next) || mayBeShift(contentsOf(shown.value), contents)) return false;
-  return candidates.every(({ value }) => !isJsonList(value) || areEquallyManyNumbers(contentsOf(value), contents));
+function isContained(
+  { rules }: Trail,
+  { ancestor, candidates }: CarriedConflict,
+  { value: rival, isComputed }: MarkedCandidate,
+  next: Json | undefined,
+  intent: Intent,
+): boolean {
+  if (intent.isRelative) return false;
+  const shown = candidates.at(-1)?.value;
+  // Two sales have led to 98, and one to 99. A further sale from 99 gives 98 too, and still lacks the other two.
+  if (sameJson(rival, next)) return !(isComputed === true && computes(shown, next, intent));
+  if (typeof next !== "string" || typeof rival !== "string" || typeof shown !== "string") return false;
+  if (sequenceKind(next, rules.rule) !== undefined || isWholeRule(rules.rule)) return false;
+  const old = typeof ancestor?.value === "string" ? ancestor.value : "";
+  return (
+    hasEveryChange(old, rival, next) &&
+    !hasEveryChange(old, rival, shown) &&
+    hasChangesOfRival([old, shown, next], rules)
+  );
+}
+
+function computes(shown: Json | undefined, next: Json | undefined, { isComputed }: Intent): boolean {
+  return isComputed === true && isJsonNumber(shown) && isJsonNumber(next);
 }
 
 function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean {
@@ -283,21 +326,19 @@ function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean
   return isTupleChange(sequenceOf(contents, provenance)?.items ?? contents, contentsOf(next));
 }
 
-/**
- * Whether the written list or text, `next`, is the conflicting value that the writer was `shown` with only some items
- * removed. Such an edit often happens to equal an older conflicting value. That must not be taken as a choice of that
- * value, which would resolve the conflict and discard all others.
- */
-function onlyRemoves(shown: Json | undefined, next: Json): boolean {
-  const keys = keysOfItems(contentsOf(next));
-  return matched(keysOfItems(contentsOf(shown)), keys).every((place, at) => place >= 0 || keys[at] === "");
-}
-
-function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRule | undefined): Decimal | undefined {
+/** Whether the written number is the counter's value from before the conflict, plus the changes of all its writers. */
+function hasAllCounts(
+  { ancestor, candidates }: CarriedConflict,
+  rule: PathRule | undefined,
+  next: Json | undefined,
+  { isRelative }: Intent,
+): boolean {
+  const written = isRelative ? undefined : amountIn(next, rule);
   const start = ancestor && amountIn(ancestor.value ?? 0, rule);
   const amounts = candidates.map(({ value }) => amountIn(value, rule));
-  if (start === undefined || amounts.includes(undefined)) return undefined;
-  return (amounts as Decimal[]).reduce((sum, amount) => addDecimals(sum, addDecimals(amount, start, -1)), start);
+  if (written === undefined || start === undefined || amounts.includes(undefined)) return false;
+  const all = (amounts as Decimal[]).reduce((sum, amount) => addDecimals(sum, addDecimals(amount, start, -1)), start);
+  return compareDecimals(all, written) === 0;
 }
 
 /**
@@ -330,7 +371,7 @@ function edited(
 ): MarkedCandidate[] {
   if (!isOfKind(rival.value, next)) return [rival];
   const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, intent.isCounted);
-  const isContained =
+  const hasChanges =
     ancestor && !intent.isRelative && hasChangesOfRival([ancestor.value, rival.value, next], trail.rules);
-  return sameJson(value, next) || isContained === true ? [] : [{ ...rival, value, edited: { from: rival.value } }];
+  return sameJson(value, next) || hasChanges === true ? [] : [{ ...rival, value, edited: { from: rival.value } }];
 }

@@ -17,7 +17,8 @@ export type Edit = readonly [before: Json | undefined, after: Json | undefined];
 
 /**
  * Applies the edit from `before` to `after` to a different value, `onto`, as far as it fits. `isCounted` tells whether
- * the edit has incremented the number at a path, instead of assigning it.
+ * the change at a path is relative to `before`, such as an increment. Only an assignment overwrites a part in which `onto`
+ * has a value of its own.
  */
 export function rebased(
   trail: Trail,
@@ -27,7 +28,9 @@ export function rebased(
 ): Json | undefined {
   if (sameJson(before, after)) return onto;
   const { rule } = trail.rules;
-  if (after === undefined || sameJson(before, onto) || isWholeRule(rule)) return after;
+  if (after === undefined || sameJson(before, onto)) return after;
+  const replaced = isCounted(trail) ? onto : after;
+  if (isWholeRule(rule)) return replaced;
   const [from, to, start] = [before ?? (rule === "count" ? "0" : 0), after, onto].map((each) => amountIn(each, rule));
   if (from !== undefined && to !== undefined && isCounted(trail)) {
     const sum = start === undefined ? undefined : addDecimals(start, addDecimals(to, from, -1));
@@ -35,7 +38,7 @@ export function rebased(
   }
   const old = before ?? emptyLike(after);
   const isText = typeof after === "string" && rule === "text";
-  if (old === undefined || !(isText ? typeof old === "string" : isOfKind(old, after))) return after;
+  if (old === undefined || !(isText ? typeof old === "string" : isOfKind(old, after))) return replaced;
   if (!(isText ? typeof onto === "string" : isOfKind(onto, after))) return onto;
   const apart = takeApart([old, after, onto], rule);
   if (apart === undefined && !isJsonObject(after)) return rebasedSequence(old, after, onto as Json);

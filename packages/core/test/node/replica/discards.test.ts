@@ -13,6 +13,7 @@ import { disputed } from "./disputed.js";
 const ROME = '/trip/title "Rome"';
 const PARIS = '/trip/title "Paris"';
 const trip = (title: string, more = {}) => ({ trip: { title }, ...more });
+const UNTITLED = { trip: {} };
 
 function clusterWith(bucket: BucketChange = {}, settings: Partial<NodeSettings> = {}): TestCluster {
   const cluster = TestCluster.of(4, 1, settings);
@@ -26,7 +27,7 @@ const trips = (cluster = clusterWith(), more = {}) =>
 type Trips = ReturnType<typeof trips>;
 
 test.each<[string, (key: Trips) => unknown, string[]]>([
-  ["an assignment", ({ write, read }) => write("update", trip("Oslo"), read()), [ROME]],
+  ["an edit of the path", ({ write, read }) => write("update", trip("Oslo"), read()), []],
   ["a removal of the path", ({ write, read }) => write("put", { trip: {} }, read()), [ROME]],
   ["a removal around it", ({ write, read }) => write("put", {}, read()), [ROME]],
   ["a delete", ({ cluster, read }) => cluster.put("n3", "k", undefined, read()), [ROME]],
@@ -50,7 +51,7 @@ test("a candidate has its own writer and time, and names the write that discarde
   const [set] = cluster.stateOf(cluster.get("n1", "k")).siblings.filter(({ origin }) => origin.writer === "ada");
   cluster.timeline.run(3_000);
   write("patch", { n: 1 }, { writer: "cy" });
-  write("put", trip("Oslo", { n: 1 }), { ...read(), writer: "dee" });
+  write("put", { trip: {}, n: 1 }, { ...read(), writer: "dee" });
   const [kept] = history();
   expect(kept).toMatchObject({ stamp: set?.stamp, discard: { by: "dee" } });
   expect(kept?.origin.writer ?? "").toBe("ada");
@@ -61,15 +62,16 @@ test("a candidate is kept although the question stays, with a candidate that the
   const { write, read, first, lines } = trips();
   const form = read();
   write("put", trip("Bern"), first);
-  write("put", trip("Oslo"), form);
+  write("put", UNTITLED, form);
   expect(lines()).toEqual([ROME]);
 });
 
-test("a candidate is kept although the write adds one in its place", () => {
-  const { write, read, lines } = trips();
-  const form = read();
-  write("put", trip("Bern"), form);
-  write("put", trip("Oslo"), form);
+test("I2650: the oldest candidate is kept when a conflict has had seven", () => {
+  const { write, read, first, lines } = trips();
+  for (const title of ["Bern", "Oslo", "Riga", "Kyiv", "Graz"]) write("put", trip(title), first);
+  write("touch", {});
+  expect(lines()).toEqual([]);
+  write("put", trip("Linz"), read());
   expect(lines()).toEqual([ROME]);
 });
 
@@ -87,7 +89,7 @@ test("a text is kept when a patch assigns it, and not while its disputed lines a
 test("only the question that the write closes loses a candidate", () => {
   const edits = { ada: trip("Rome", { n: 1 }), bob: trip("Paris", { n: 2 }) };
   const { write, read, lines } = disputed(clusterWith(), trip("Trip", { n: 0 }), edits);
-  write("put", trip("Oslo", { n: 2 }), read());
+  write("put", { trip: {}, n: 2 }, read());
   expect(lines()).toEqual([ROME]);
 });
 
@@ -136,7 +138,7 @@ test.each<[BucketChange, Partial<NodeSettings>]>([
 
 test("every member shows them, also after a power cut and while another is down, until their time is over", () => {
   const { cluster, write, read, lines } = trips(clusterWith({}, { lwwHistoryMs: 120_000 }));
-  write("put", trip("Oslo"), read());
+  write("put", UNTITLED, read());
   const names = ["n1", "n2", "n3", "n4"];
   for (const name of names) cluster.cutPower(name);
   for (const name of names) cluster.restart(name);
@@ -177,7 +179,7 @@ test("those of a large document are found elsewhere, and a read waits for that",
     ada: trip("Rome", pad),
     bob: trip("Paris", pad),
   });
-  write("put", trip("Oslo", pad), read());
+  write("put", { ...UNTITLED, ...pad }, read());
   expect(lines()).toEqual([ROME]);
   write("put", trip("Bern", pad), read());
   expect(searches).toHaveLength(1);
@@ -192,7 +194,7 @@ test("a form keeps the candidates that it has read, also at an owner that never 
     cluster.put(second, "k", JSON.stringify(trip(title)), { contentType, sloppy: false });
   const { context, body } = valueOf(cluster.get(second, "k"));
   const document = { action: "put", read: body, r: "one" } as const;
-  valueOf(cluster.put(home, "k", JSON.stringify(trip("Oslo")), { contentType, context, document, w: "one" }));
+  valueOf(cluster.put(home, "k", JSON.stringify(UNTITLED), { contentType, context, document, w: "one" }));
   const found = cluster.wait((done) => cluster.node(home).valueHistory.read(cluster.id("b", "k"), 1_000, done));
   expect(found).toMatchObject({ value: [{ value: cluster.bytes('"Rome"') }] });
 });

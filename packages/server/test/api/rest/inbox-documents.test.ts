@@ -64,13 +64,13 @@ test("a merge of versions that were replaced holds too, and a state must belong 
   expect(await valueOf("late")).toEqual({ title: "b", n: 1 });
 });
 
-test("an edit leaves other questions open, and can be undone unless another write stands beside it", async () => {
+test("an edit leaves the questions open, and can be undone unless another write stands beside it", async () => {
   await race("edited", { x: 0, y: 0 }, { x: 1, y: 1, z: 1 }, { x: 2, y: 2 });
   const { previews } = await post("buckets/b/previews", { keys: ["edited"] });
   expect(previews).toMatchObject([{ questions: 2, merged: { text: '{"x":2,"y":2,"z":1}' } }]);
   const undo = ({ resolution }) => post("conflicts/b/edited/undo", { resolution: resolution.id });
   const edited = await edit("edited", { x: 3 });
-  expect(edited).toMatchObject({ questions: 1, newer: 0 });
+  expect(edited).toMatchObject({ questions: 2, newer: 0 });
   expect(await undo(edited)).toEqual({ siblings: 2 });
   const shown = await show("edited");
   await edit("edited", { other: true });

@@ -181,13 +181,13 @@ describe("I1591: the body of a save", () => {
     expect([body.toString(), headers["content-type"]]).toEqual([value, "application/json"]);
   });
 
-  test("an open conflict that was read stays, unless the save changes its path", async () => {
+  test("an open conflict that was read stays, also if the save changes its path", async () => {
     await fork("s/open", '{"t":"a","x":1}', '{"t":"b","x":1}', '{"t":"c","x":1}');
     const at = "kv/s/open?siblings=document";
     const first = await save(at, { t: "c", x: 1 }, { t: "c", x: 2 }, contextOf(await ask("GET", at)));
     expect(await shown(at)).toEqual([{ t: "c", x: 2 }, { "/t": ["b", "c"] }]);
     await save(at, { t: "c", x: 2 }, { t: "d", x: 2 }, contextOf(first));
-    expect(await shown(at)).toEqual([{ t: "d", x: 2 }, {}]);
+    expect(await shown(at)).toEqual([{ t: "d", x: 2 }, { "/t": ["b", "d"] }]);
   });
 
   test("a document that has expired since its read gets the same lifetime again", async () => {

@@ -1,18 +1,21 @@
 /**
- * The writes that may close a conflict although their user has not seen it. There are three: a delete, an assignment to a scalar, and a write
- * whose result equals another conflicting value. Any other edit of a list, a text or a sum must leave the conflict open.
+ * The writes that may discard a conflicting value although their user has not seen it. There are four: a delete, the removal of a scalar, a
+ * write whose result equals another conflicting value, and one that meets more than six values. Any other edit must leave them all.
  */
 import { disputedElements } from "./disputes.js";
 import { latestMs, type Write } from "./evidence.js";
 import { haveMet, isMove } from "./moves.js";
 import { elementOf, scalarOf, type Trace } from "./traces.js";
 
-/** Whether a write is of one of these kinds, as far as it tells by itself. */
+const CANDIDATES_MAX = 6;
+
+/** Whether a write may be of one of these kinds, as far as it tells by itself. */
 export function mayClose(write: Write): boolean {
   const mayAssignCount = write.addsAlike.length > 0 && write.adds.length === 0;
   return (
     write.kind === "delete" ||
     write.removes.some(scalarOf) ||
+    write.opened?.questions.some(({ length }) => length > CANDIDATES_MAX) === true ||
     mayAssignCount ||
     isMove(write) ||
     takenFrom(write).length > 0
@@ -22,9 +25,14 @@ export function mayClose(write: Write): boolean {
 /** Whether one of `writes` may have sent a trace of `author` into the history, with the conflicting value that held it. */
 export function mayBeDiscarded(trace: Trace, author: Write, writes: readonly Write[]): boolean {
   const scalar = scalarOf(trace);
+  const isOfScalar = (each: Trace): boolean => scalar !== undefined && scalarOf(each) === scalar;
+  const replacing = writes.filter(({ outcome, adds }) => outcome === "acknowledged" && adds.some(isOfScalar));
+  const replaced = new Set(replacing.flatMap(({ removes }) => removes));
+  const rivals = writes.flatMap(({ adds }) => adds).filter((each) => isOfScalar(each) && !replaced.has(each));
   const discards = (write: Write): boolean =>
     write.kind === "delete" ||
-    (scalar !== undefined && write.removes.some((removed) => scalarOf(removed) === scalar)) ||
+    rivals.length > CANDIDATES_MAX ||
+    (write.removes.some(isOfScalar) && !write.adds.some(isOfScalar)) ||
     (!write.saw.includes(trace) && mayEqualRival(write, writes));
   return writes.some((write) => write !== author && latestMs(write) >= author.startMs && discards(write));
 }

@@ -14,9 +14,9 @@ export function miscountIn(sight: Sight, writes: readonly Write[], evidence: Evi
   const due = isEnd ? begun.filter(({ outcome }) => outcome === "acknowledged") : [];
   const allowed = [...traced, ...begun].flatMap(({ addsAlike }) => addsAlike);
   const demanded = [...traced, ...due].flatMap(({ addsAlike }) => addsAlike);
-  // Concurrent changes of a plain number cannot add up. They make a conflict, which the next change ends.
-  const hadConflict =
-    evidence.history.has(DISCARDED) || [sight, ...evidence.sights].some(({ questions }) => questions.length > 0);
+  // Concurrent changes of a plain number cannot add up. They make a conflict, which stays through further changes.
+  const sights = evidence.forgetsReads === true ? [sight, ...evidence.sights] : [sight];
+  const hadConflict = evidence.history.has(DISCARDED) || sights.some(({ questions }) => questions.length > 0);
   const mayLack = hadConflict && (!evidence.showsInsertions || evidence.forgetsReads === true);
   for (const kind of new Set([...demanded, ...sight.alike])) {
     const countIn = (all: readonly string[]): number => all.filter((each) => each === kind).length;

@@ -22,7 +22,7 @@ export function seats(): Application<Show> {
     alikeIn: ({ free }) => Array.from({ length: SEATS - free }, () => "a sale"),
     create: (user, key) => user.replace(key, { free: SEATS }),
     async visit(user, key) {
-      // The read lets the oracle see a conflict that the sale is about to end.
+      // The read lets the oracle see a conflict that the sale must not end.
       await user.get(key);
       await user.update(key, (show) => show && { free: show.free - 1 });
     },

@@ -155,11 +155,16 @@ describe("a trace", () => {
     expect(violated([a, write(5, [], { removes: ["#1"], outcome: "unknown" })], [sight(9, [])])).toEqual([]);
   });
 
-  it("may be in the history only if a user has assigned its field", () => {
+  it("may be in the history only if a user has removed its field, or that has had seven values", () => {
     const before = [write(0, ["name#1"]), write(0, ["name#2", "city#3"])];
     const kept = { history: new Set(["name#1"]) };
     expect(violated([...before, write(6, [], { removes: ["name#2"] })], [sight(9, ["city#3"])], kept)).toEqual([]);
     expect(violated([...before, write(6, [], { removes: ["city#3"] })], [sight(9, ["name#2"])], kept)).toEqual(LOST);
+    const assigned = [...before, write(6, ["name#4"], { removes: ["name#2"] })];
+    expect(violated(assigned, [sight(9, ["name#4", "city#3"])], kept)).toEqual(LOST);
+    const more = ["name#5", "name#6", "name#7", "name#8", "name#9"];
+    const end = sight(9, ["name#4", "city#3"], { questions: [[...more, "name#4"].map((each) => [each])] });
+    expect(violated([...more.map((each) => write(1, [each])), ...assigned], [end], kept)).toEqual([]);
   });
 
   it("is lost if a sale has sent it into the history, with the number that hid it", () => {
@@ -387,6 +392,7 @@ describe("equal changes without a trace", () => {
     const writes = [sold(1), sold(1)];
     const disputed = [showing(9, 1, { questions: [[[], []]] })];
     expect(violated(writes, disputed)).toEqual([]);
+    expect(violated(writes, [showing(9, 1)], { sights: disputed })).toEqual(MISCOUNTED);
     expect(violated(writes, [showing(9, 1)], { history: new Set([DISCARDED]) })).toEqual([]);
     expect(violated(writes, disputed, { showsInsertions: true })).toEqual(MISCOUNTED);
   });

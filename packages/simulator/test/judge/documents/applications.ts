@@ -147,7 +147,8 @@ export class Applications {
       [KVORUM_PATCH_TYPE, { add: { "/tags": [tag] } }, { tags: [...value.tags, tag] }],
     ] as [string, object, object][]);
     this.#send("patch", patch, { contentType });
-    this.#wrote(this.#here, { ...value, ...result }, { action: "patch" });
+    const named = patch === fields ? Object.keys(fields).map((name) => `/${name}`) : [];
+    this.#wrote(this.#here, { ...value, ...result }, { action: "patch", named });
   }
 
   #decide(): void {

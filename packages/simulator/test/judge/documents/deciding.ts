@@ -1,4 +1,4 @@
-/** What a write must leave of a question: it decides only if it replaces the disputed part itself (I622). */
+/** What a write must leave of a question: it decides only if it removes the disputed part, or loses no other candidate (I622). */
 import { isDeepStrictEqual } from "node:util";
 import type { DocumentAction } from "../../../../core/src/base/document-action.js";
 import type { OpenPath } from "../../../../core/src/checks.js";
@@ -24,7 +24,7 @@ export function candidatesAfter(
   if (isDeepStrictEqual(shown, own)) return all;
   const rivals = all.slice(0, -1);
   const isIncrement = path === "/count" && action === "patch";
-  if (!isIncrement && rivals.some((rival) => isDeepStrictEqual(rival, own))) return undefined;
+  if (!isIncrement && rivals.every((rival) => isDeepStrictEqual(rival, own))) return undefined;
 
   if (path === "/count" && (isIncrement || action === "update")) {
     const from = Number(shown.get(path));
@@ -34,13 +34,14 @@ export function candidatesAfter(
     if (!isIncrement && to === numbers.reduce((sum, each) => sum + each - start, start)) return undefined;
     return numbers.map((each) => new Map([[path, each + to - from]]));
   }
-  // A scalar is assigned, or the part is removed.
-  if (own.get(path) !== "there" || path.startsWith("/tags/")) return undefined;
+  if (own.size === 0) return undefined;
+  if (own.get(path) !== "there" || path.startsWith("/tags/"))
+    return [...rivals.filter((rival) => !isDeepStrictEqual(rival, own)), own];
   const hasChangesOf = (rival: Leaves): boolean =>
     ancestor !== undefined && isDeepStrictEqual(edited(own, candidateLeaves(path, ancestor.value), rival), own);
   const left = rivals
     .filter((rival) => rival.size === 0 || !hasChangesOf(rival))
-    .map((rival) => (rival.size === 0 ? rival : edited(rival, shown, own)))
+    .map((rival) => (rival.size === 0 ? rival : edited(rival, shown, own, (at) => rival.get(at) === shown.get(at))))
     .filter((rival) => !isDeepStrictEqual(rival, own));
   return left.length === 0 ? undefined : [...left, own];
 }
@@ -49,7 +50,7 @@ function partOf(leaves: Leaves, outer: string): Leaves {
   return new Map([...leaves].filter(([path]) => isWithin(path, outer)));
 }
 
-function edited(leaves: Leaves, before: Leaves, after: Leaves): Leaves {
-  const changed = [...after].filter(([path, value]) => before.get(path) !== value);
+function edited(leaves: Leaves, before: Leaves, after: Leaves, fits = (_path: string) => true): Leaves {
+  const changed = [...after].filter(([path, value]) => before.get(path) !== value && fits(path));
   return new Map([...[...leaves].filter(([path]) => after.has(path) || !before.has(path)), ...changed]);
 }

@@ -36,6 +36,8 @@ export function unchanged(question: OpenPath): Waiting {
   return { question, left: order ? [] : candidates.map(({ value }) => candidateLeaves(path, value)) };
 }
 
+/** The older values of a larger conflict go to the history. */
+const CANDIDATES_MAX = 6;
 const COUNTER = "/count";
 const TIME = "/updatedAt";
 const LIST = "/todos";
@@ -75,6 +77,8 @@ export class DocumentOracle {
   /** A decision to keep a todo does not set its fields anew. For each such field, the write that has set it. */
   readonly #origins = new Map<Change, number>();
   readonly #sum = new SumHistory();
+  /** The paths and values that were too old for a conflict of `CANDIDATES_MAX`. */
+  readonly #surplus = new Set<string>();
   #unrecorded: Writes = 0n;
 
   constructor(
@@ -112,6 +116,9 @@ export class DocumentOracle {
       const isKept = decided.some((each) => keepsPart(each, path, after));
       const origin = this.#values.of(path).find((old) => has(seen, old.write) && old.value === change.value);
       if (isKept) this.#origins.set(change, origin?.value === undefined ? 0 : this.#originOf(origin));
+      // The write has seen the other values of a conflict that it leaves open, and has not replaced them.
+      const rivals = open.find(({ question }) => question.path === path)?.left.slice(-CANDIDATES_MAX, -1) ?? [];
+      for (const rival of rivals) this.#values.add(path, { write, seen, value: rival.get(path) });
       this.#values.add(path, change);
     }
     const mayDecide = decided.some(({ order }) => order) || open.some(({ mayClose }) => mayClose);
@@ -136,9 +143,11 @@ export class DocumentOracle {
       const kept = questions.find((each) => each.path === path)?.candidates ?? (order ? [{ value: idsOf(value) }] : []);
       const lost = order
         ? candidates.flatMap((old) => (kept.some((each) => agree(each.value, old.value)) ? [] : [old.value]))
-        : left.flatMap((old) =>
-            kept.some((each) => isDeepStrictEqual(candidateLeaves(path, each.value), old)) ? [] : [[...old]],
-          );
+        : left
+            .slice(-CANDIDATES_MAX)
+            .flatMap((old) =>
+              kept.some((each) => isDeepStrictEqual(candidateLeaves(path, each.value), old)) ? [] : [[...old]],
+            );
       for (const each of lost) this.report("a-question-stays-open", `${path} has lost ${JSON.stringify(each)}`);
     }
     for (const { path } of questions)
@@ -151,6 +160,9 @@ export class DocumentOracle {
     const asked = view.questions.flatMap(({ path, order, candidates }) =>
       order ? [] : { path, leaves: candidates.map(({ value }) => candidateLeaves(path, value)) },
     );
+    for (const { leaves } of asked)
+      for (const leaf of leaves.slice(0, -CANDIDATES_MAX).flatMap((each) => [...each]))
+        this.#surplus.add(leaf.join(" "));
     for (const path of new Set([...this.#values.paths, ...shown.keys()])) {
       const question = asked.find((each) => isWithin(path, each.path));
       const offered = (question?.leaves ?? [shown]).map((leaves) => leaves.get(path));
@@ -198,6 +210,7 @@ export class DocumentOracle {
     for (const head of heads) {
       const { write, seen, value } = head;
       if (offered.includes(value) || (winner !== undefined && value !== winner)) continue;
+      if (this.#surplus.has([path, value].join(" "))) continue;
       const replacesValue = (other: Change): boolean =>
         has(past & ~seen, other.write) && other.value !== value && this.#shown[other.write]?.get(path) === value;
       const excuse = this.#values.of(path).some(replacesValue) && "same-value-replaced";
