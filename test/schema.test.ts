@@ -9,9 +9,12 @@ import { jsonOf, kv } from "./support/http.js";
 import { kvorum } from "./support/program.js";
 import { JSON_TYPE } from "./support/restoring.js";
 import { until } from "./support/until.js";
+import { useRelease } from "./upgrade/releases.js";
 
 const cluster = useCluster({ count: 4 });
 const site = useCluster({ count: 1, flags: ["--replicas", "1"] });
+const release = useRelease("0.7.0");
+const old = useCluster({ count: 1, flags: ["--replicas", "1"], program: release.program });
 
 /** Larger than three gossiped values. */
 const schema = {
@@ -120,4 +123,58 @@ test("a linked site takes the schema, and also the value that it refuses", async
     schema,
     422,
   ]);
+});
+
+test("a schema of the largest size can be set from TypeScript and over HTTP", async () => {
+  const properties = Object.fromEntries(Array.from({ length: 2_000 }, (_, at) => [at, {}]));
+  const largest = { properties, title: "x".repeat(32_768 - JSON.stringify({ properties, title: "" }).length) };
+  const client = await connect([cluster().node(0).peer], { timeout: 60_000 });
+  onTestFinished(() => client.close());
+  expect((await client.configure("largest", { schema: largest })).schema).toEqual(largest);
+  await configure("as-large", { schema: largest });
+});
+
+test("I2830: a schema keeps its digits in every interface", async () => {
+  const text = '{"maximum":9223372036854775807}';
+  const client = await connect([cluster().node(0).peer], { timeout: 60_000 });
+  onTestFinished(() => client.close());
+  expect(JSON.stringify((await client.configure("by-client", { schema: { maximum: 2n ** 63n - 1n } })).schema)).toBe(
+    text,
+  );
+  await http().send("PATCH", "/v1/buckets/by-http", JSON_TYPE, `{"schema":${text}}`);
+  await writeFile(path("digits.json"), text);
+  await cli(`bucket by-file --schema ${path("digits.json")}`);
+  await cli("import by-import -", (await cli("export by-file --settings")).stdout.toString());
+  for (const bucket of ["by-client", "by-http", "by-file", "by-import"]) {
+    const put = async (value: string) => (await http().put(kv(bucket, "k"), value, JSON_TYPE)).status;
+    expect([await put("9223372036854775807"), await put("9223372036854775808")], bucket).toEqual([204, 422]);
+  }
+});
+
+test("I2833: a schema of 0.7.0 outlasts the upgrade and a restore, and one that it cannot read must wait", async () => {
+  const first = old().node(0);
+  const stored = '{"schema":{"properties":{"id":{"const":1152921504606846977},"tag":{"pattern":"^\\\\h$"}}}}';
+  const set = await first.http.send("PATCH", "/v1/buckets/kept", JSON_TYPE, stored);
+  expect(set.status, set.body.toString()).toBe(200);
+  const second = await old().plan("current");
+  await second.start({ program: undefined });
+  await old().settled();
+  const verdicts = (values: string[]) =>
+    Promise.all(values.map(async (value) => (await second.http.put(kv("kept", "k"), value, JSON_TYPE)).status));
+  await until("the new member has the schema", () => schemaOf("kept", second.http));
+  expect(await verdicts(['{"id":1152921504606846977,"tag":"h"}', '{"id":1}', '{"tag":"x"}'])).toEqual([204, 422, 422]);
+
+  const tuple = { schema: { items: [{ type: "string" }] } };
+  expect(jsonOf(await change("tuples", tuple, second.http)).detail).toContain("a member still runs 0.7.0");
+  await configure("plain", { schema }, second.http);
+  await first.stop();
+  await first.start({ program: undefined });
+  await configure("tuples", tuple, second.http);
+
+  await old().settled();
+  expect(await cli(`backup --to ${path("earlier")}`, undefined, second.http.url)).toMatchObject({ code: 0 });
+  await second.http.delete("/v1/buckets/kept");
+  const restored = await cli(`restore --from ${path("earlier")} --bucket kept`, undefined, second.http.url);
+  expect(restored.code, restored.stderr).toBe(0);
+  expect(await verdicts(['{"tag":"h"}', '{"tag":"x"}'])).toEqual([204, 422]);
 });

@@ -38,9 +38,6 @@ const withoutFolder = {
     onLoad({ filter: /workers[\\/]program\.js$/ }, () => ({
       contents: "export const workerProgram = new URL(import.meta.url);",
     }));
-    onLoad({ filter: /json-schema[\\/]libraries\.js$/ }, () => ({
-      contents: `export const loadAjv = () => require("ajv/dist/2020.js"), loadRegexpp = () => require("@eslint-community/regexpp");`,
-    }));
     // Native code, which must be installed for the machine.
     const refusal = "this file has no engine lmdb: install the package kvorum for it";
     onLoad({ filter: /lmdb-storage\.js$/ }, () => ({

@@ -49,7 +49,10 @@ export interface Unpacked {
   readonly client: string;
 }
 
-/** Unpacks one of the last two releases for the tests of the calling file or block. */
+/**
+ * Unpacks one of the last two releases for the tests of the calling file or block. The build of 0.7.0 loads `ajv` from
+ * node_modules, which is why that package is a development dependency.
+ */
 export function useRelease(release: string): Unpacked {
   const folder = mkdtempSync(pathOf("../../node_modules/.kvorum-release-"));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));

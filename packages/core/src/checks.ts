@@ -40,4 +40,5 @@ export { bareCursor, boundCursor, KEY_CURSOR_MARK } from "./ordering/list-cursor
 export { indexesToBuild, indexNameProblem, indexSettingsProblem } from "./node/api/index-settings.js";
 export { WEIGHT_DEFAULT, WEIGHT_MAX } from "./ring/membership-log.js";
 export { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "./ordering/index-values.js";
+export { parseWithDigits, withSchemaDigits } from "./node/api/schema-setting.js";
 export { settingNames } from "./node/api/bucket-change.js";

@@ -109,4 +109,5 @@ export {
 export { asPurging } from "./versions/operation.js";
 export type { Issue } from "./base/failure.js";
 export type { SchemaValidator, Violation } from "./base/primitives.js";
-export type { JsonSchema } from "./node/api/schema-setting.js";
+export { exactNumber, parseWithDigits, ROUNDED_SCHEMA, type JsonSchema } from "./node/api/schema-setting.js";
+export { addDecimals, compareDecimals, isAddable, isMultipleOf, type Decimal } from "./merging/values/decimal.js";

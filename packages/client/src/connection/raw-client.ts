@@ -27,6 +27,7 @@ import {
   type SubscriptionRequest,
   type WatchQuery,
   type Primitives,
+  parseWithDigits,
 } from "@kvorum/core/client";
 import { GatheredPuts } from "./gathered-puts.js";
 import {
@@ -528,7 +529,7 @@ function bucketSaidOf(answer: Message): ClientBucketSaid | undefined {
 function moreOf({
   more = "{}",
 }: ClientBucketSaid): Partial<Omit<BucketConfig, "indexes">> & Pick<BucketChange, "indexes"> {
-  return JSON.parse(more) as object;
+  return parseWithDigits(more) as object;
 }
 
 function bucketConfigOf(said: ClientBucketSaid): BucketConfig {

@@ -6,6 +6,8 @@ import {
   type MergeRule,
   type JsonSchema,
   changeNames,
+  exactNumber,
+  parseWithDigits,
 } from "@kvorum/core/client";
 import type { StandardJSONSchemaV1 } from "@standard-schema/spec";
 import { reasonOf, ValidationError } from "../base/errors.js";
@@ -51,9 +53,24 @@ export function editOf(change: BucketChange): BucketEdit & { readonly n?: unknow
     if (value !== undefined) (isParted ? parts : edit)[name] = value;
   }
   if (typeof edit["ttl"] === "string") edit["ttl"] = secondsOf(edit["ttl"]);
-  if (change.schema) edit["schema"] = jsonSchemaOf(change.schema);
+  if (change.schema) edit["schema"] = asJson(jsonSchemaOf(change.schema));
   if (Object.keys(parts).length > 0) edit["parts"] = { mode: "set", ...parts };
-  return bucketEditProblem(edit) === undefined ? (JSON.parse(JSON.stringify(edit)) as BucketEdit) : edit;
+  return bucketEditProblem(edit) === undefined ? (parseWithDigits(JSON.stringify(edit)) as BucketEdit) : edit;
+}
+
+/** Copies a JSON Schema as it is sent. It may have bigints, and TypeBox puts a `RegExp` into `pattern` as it is. */
+function asJson(schema: unknown): unknown {
+  const replace = (_name: string, value: unknown): unknown => {
+    if (typeof value === "bigint") return exactNumber(String(value));
+    if (!(value instanceof RegExp)) return value;
+    if (/[imsy]/.test(value.flags)) throw new Error(`${String(value)} has flags, and JSON Schema has none`);
+    return value.source;
+  };
+  try {
+    return typeof schema === "object" ? parseWithDigits(JSON.stringify(schema, replace)) : schema;
+  } catch (cause) {
+    throw new ValidationError("bad-parameter", `the schema is not JSON: ${reasonOf(cause)}`, { cause });
+  }
 }
 
 /**
@@ -66,6 +83,8 @@ function jsonSchemaOf(schema: JsonSchema | StandardJSONSchemaV1): unknown {
   // as it is, because the program may have edited it since.
   if (standard === undefined || "$schema" in schema) return schema;
   try {
+    if (standard.vendor === "valibot" && standard.jsonSchema === undefined)
+      throw new Error("pass toJsonSchema(schema), from the package @valibot/to-json-schema");
     if (standard.jsonSchema === undefined) throw new Error("its library has no Standard JSON Schema");
     return standard.jsonSchema.input({ target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } });
   } catch (cause) {

@@ -1,4 +1,5 @@
 /** Requests to the node that served the page. An answer that is an error becomes an {@link ApiError}, with the node's own words. */
+import { withSchemaDigits } from "@kvorum/core/checks";
 import { signal } from "@preact/signals";
 import { forPeople, SAVED_BEFORE } from "./for-people.js";
 import type { KeyName } from "./names.js";
@@ -111,7 +112,8 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
 
 /** The JSON document of the answer. */
 export async function ask<T>(method: string, to: string, options: Ask = {}): Promise<T> {
-  return (await (await send(method, to, options)).json()) as T;
+  const text = await (await send(method, to, options)).text();
+  return withSchemaDigits(JSON.parse(text) as T, text);
 }
 
 export function get<T>(to: string, options: Ask = {}): Promise<T> {

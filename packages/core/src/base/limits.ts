@@ -201,6 +201,18 @@ export const sharedLimits = {
   numberExponentMax: 9_999,
   /** The maximum size of a bucket's schema, as compact JSON. */
   schemaBytesMax: 32 * 1024,
+  /**
+   * The most steps for checking a value against its bucket's schema: a base, and more for each character of the value.
+   * A step is about one keyword on one part of the value.
+   */
+  schemaStepsBase: 1_000_000,
+  schemaStepsPerChar: 24,
+  /**
+   * The maximum size of a schema's `pattern`, and of all its patterns together, with repetitions written out: `a{1000}`
+   * counts as a thousand.
+   */
+  patternStatesMax: 10_000,
+  schemaPatternStatesMax: 200_000,
   /** The maximum size of a bucket's merge rules, as JSON. */
   mergeRulesBytesMax: 3072,
   /** The maximum number of secondary indexes per bucket. */

@@ -8,12 +8,22 @@ export interface Violation extends Issue {
   readonly kind?: string;
   /** How far a number or a size is beyond its bound. */
   readonly excess?: number;
+  /**
+   * A value that matches no alternative of a union has the violations of the closest one. A `summary` counts those, and
+   * is reported only if nothing else is. An `alternative` is a violation of another one, which an edit may keep too.
+   */
+  readonly role?: "summary" | "alternative";
 }
 
 /** Schemas and values are JSON text. */
 export interface SchemaValidator {
-  /** Why the schema cannot be enforced, or undefined if it can. */
-  problemOf(schema: string): string | undefined;
+  /**
+   * Why the schema cannot be set, or undefined if it can. With `isStored`, it comes from a backup or a linked site, and
+   * passes if any release has accepted it.
+   */
+  problemOf(schema: string, isStored?: boolean): string | undefined;
+  /** A keyword of the schema that members of release 0.7 cannot read, if it has one. */
+  unknownToRelease07(schema: string): string | undefined;
   violationsOf(schema: string, json: string): readonly Violation[];
 }
 

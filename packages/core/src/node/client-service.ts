@@ -2,6 +2,7 @@
  * Serves the client requests of the peer protocol other than reads and writes of single keys: lists, range queries,
  * finds, batches and bucket settings. Their parameters get the same checks as in the HTTP API.
  */
+import { withSchemaDigits } from "./api/schema-setting.js";
 import { unreachable } from "../base/assert.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
@@ -188,7 +189,7 @@ function settingsSaid(config: BucketConfig): ClientBucketSaid {
 
 function jsonObjectOf(text: string): object | undefined {
   try {
-    return text.startsWith("{") ? (JSON.parse(text) as object) : undefined;
+    return text.startsWith("{") ? withSchemaDigits(JSON.parse(text) as object, text) : undefined;
   } catch {
     return undefined;
   }

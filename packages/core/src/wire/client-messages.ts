@@ -141,7 +141,7 @@ const rareMessages = declared({
   /** Changes a bucket's configuration; undefined settings remain unchanged. */
   "client-set-bucket": clientRequest({
     number: 85,
-    size: "small",
+    size: "list",
     needs: "configure",
     ...fields({
       bucket: string,
@@ -162,7 +162,7 @@ const rareMessages = declared({
   }),
   "client-bucket-said": unserved({
     number: 86,
-    size: "small",
+    size: "list",
     ...fields({
       n: u8,
       r: quorum,

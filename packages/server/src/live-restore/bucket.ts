@@ -3,6 +3,7 @@
  * `import` uses.
  */
 import { isDeepStrictEqual } from "node:util";
+import { schemaValidator } from "@kvorum/client/internal";
 import { defaultBucketSettings } from "@kvorum/core";
 import type { ExportedVersion } from "../values/exported-versions.js";
 import type { KvorumApi } from "../rest-client/api.js";
@@ -61,7 +62,10 @@ export class Bucket implements Collection {
     const { settings: now } = await this.describe();
     const names = Object.keys({ ...now, ...wanted }).filter((name) => !isDeepStrictEqual(now[name], wanted[name]));
     const change = Object.fromEntries(names.map((name) => [name, wanted[name] ?? null]));
-    if (names.length > 0) await persistently(() => this.api.setBucket(this.name, change));
+    // Only a schema that could not be set today needs the parameter, which nodes of earlier releases refuse.
+    const schema = change["schema"] ?? undefined;
+    const isOutdated = schema !== undefined && schemaValidator.problemOf(JSON.stringify(schema)) !== undefined;
+    if (names.length > 0) await persistently(() => this.api.setBucket(this.name, change, isOutdated));
     return await this.describe();
   }
 

@@ -244,8 +244,8 @@ export class KvorumApi {
     );
   }
 
-  setBucket(bucket: string, change: BucketChange): Promise<BucketConfig> {
-    return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
+  setBucket(bucket: string, change: BucketChange, isRestore = false): Promise<BucketConfig> {
+    return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}${isRestore ? "?restore=true" : ""}`, change);
   }
 
   /**

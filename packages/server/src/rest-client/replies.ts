@@ -2,7 +2,7 @@
  * Parses a node's responses: their JSON, the result of a write, or the problem document that describes an error. For
  * some errors, the server's advice about HTTP headers and parameters is replaced by advice for the command line.
  */
-import { versionOfTag } from "@kvorum/core/checks";
+import { versionOfTag, withSchemaDigits } from "@kvorum/core/checks";
 import { failedError, problemError, type Problem } from "../terminal/exit.js";
 import type { HttpReply } from "./messages.js";
 
@@ -16,7 +16,8 @@ export function expect(reply: HttpReply, ...statuses: readonly number[]): HttpRe
 /** Parses a response's body. @throws CliError if it is not a JSON object */
 export function jsonOf(reply: HttpReply): Record<string, unknown> {
   try {
-    const found: unknown = JSON.parse(reply.body.toString("utf8"));
+    const text = reply.body.toString("utf8");
+    const found: unknown = withSchemaDigits(JSON.parse(text), text);
     if (typeof found === "object" && found !== null && !Array.isArray(found)) return found as Record<string, unknown>;
   } catch {
     // Invalid JSON gets the same error as JSON that is not an object, below.

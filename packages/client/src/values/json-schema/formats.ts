@@ -2,7 +2,8 @@
  * The values of the JSON Schema keyword `format` that nodes enforce. The checks are lenient, so that they accept the
  * strings that the schema libraries Zod and Pydantic write for each format.
  */
-import { Pattern, type Spend } from "./pattern.js";
+import type { Spend } from "./automaton.js";
+import { Pattern } from "./pattern.js";
 
 const TIME = String.raw`([01]\d|2[0-3]):[0-5]\d(:([0-5]\d|60)(\.\d+)?)?([Zz]|[+-]\d\d:?\d\d)?`;
 const DATE = String.raw`\d{4}-\d\d-\d\d`;
@@ -16,7 +17,7 @@ const PATTERNS = {
   time: `^${TIME}$`,
   "date-time": `^${DATE}[Tt ]${TIME}$`,
   duration: `^-?P(?!$)(${AMOUNT}[YMWD])*(T(${AMOUNT}[HMS])+)?$`,
-  email: String.raw`^[^@\s]+@[^@\s]+\.[^@\s]+$`,
+  email: String.raw`^([^@\s]+|"([^"\\]|\\.)*")@([^@\s]+\.[^@\s]+|\[IPv6:[0-9a-fA-F:]+\])$`,
   hostname: String.raw`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*\.?$`,
   ipv4: `^(${BYTE}\\.){3}${BYTE}$`,
   ipv6: "^[0-9a-fA-F:.]+$",
@@ -35,25 +36,28 @@ const PATTERNS = {
  */
 const URL_CHARS_MAX = 8_192;
 
-const hasRealDate = (text: string): boolean => new Date(text.slice(0, 10)).toJSON()?.startsWith(text.slice(0, 10));
+const hasRealDate = (text: string): boolean => new Date(text.slice(0, 10)).toJSON()?.slice(0, 10) === text.slice(0, 10);
 
 /**
  * Additional checks for the JSON Schema keyword `format`, which a string must pass besides the format's regular
  * expression. They test what a regular expression cannot express, such as whether a date exists.
  */
-const FURTHER: Partial<Record<string, (text: string, spend: Spend) => boolean>> = {
+const FURTHER: Partial<Record<string, (text: string) => boolean>> = {
   date: hasRealDate,
   "date-time": hasRealDate,
   ipv6: (text) => URL.canParse(`http://[${text}]`),
-  uri: (text, spend) => {
-    spend(text.length);
-    return URL.canParse(text.slice(0, URL_CHARS_MAX));
-  },
+  uri: (text) => URL.canParse(text.slice(0, URL_CHARS_MAX)),
 };
 
 export const FORMAT_NAMES = Object.keys(PATTERNS);
 
-export function formatTest(name: string, spend: Spend): (text: string) => boolean {
-  const pattern = new Pattern(PATTERNS[name as keyof typeof PATTERNS], spend);
-  return (text) => pattern.test(text) && Boolean(FURTHER[name]?.(text, spend) ?? true);
+const patterns = /* @__PURE__ */ new Map<string, Pattern>();
+
+export function hasFormat(text: string, name: string, spend: Spend): boolean {
+  const pattern = patterns.get(name) ?? new Pattern(PATTERNS[name as keyof typeof PATTERNS]);
+  patterns.set(name, pattern);
+  if (!pattern.test(text, spend)) return false;
+  const further = FURTHER[name];
+  if (further !== undefined) spend(16 + text.length);
+  return further?.(text) ?? true;
 }

@@ -1,153 +1,85 @@
 /**
- * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, up to a
- * limit that grows linearly with the value's size (`STEPS`). A value whose check exceeds the limit is rejected. So the
- * time of a check is linear, whatever the schema.
+ * Checks values against a bucket's JSON Schema (decision 126). The work of a check is linear in the value's size, but
+ * its factor depends on the schema. So each part of a check counts its steps, and a value whose check exceeds their
+ * limit is rejected.
  */
-import { canonicalJson, type Json, type SchemaValidator, type Violation } from "@kvorum/core/client";
-import type { ValidateFunction } from "ajv";
-import { FORMAT_NAMES, formatTest } from "./formats.js";
-import { COST, enforceable } from "./keywords.js";
-import { loadAjv } from "./libraries.js";
-import { Pattern } from "./pattern.js";
-import { violationsIn } from "./violations.js";
+import {
+  parseJson,
+  ROUNDED_SCHEMA,
+  sharedLimits,
+  type Json,
+  type SchemaValidator,
+  type Violation,
+} from "@kvorum/core/client";
+import { checkOf } from "./checks.js";
+import { readSchema, type ReadSchema } from "./keywords.js";
+import { unknownToRelease07 } from "./release-0.7.js";
+import { Run } from "./run.js";
+import { Findings } from "./violations.js";
 
-const STEPS = { perCharacter: 24, beyond: 100_000 };
-const COMPILED_MAX = 1_024;
+const READ_SCHEMAS_MAX = 1_024;
 
 const TOO_COSTLY: Violation = { path: "", message: "takes too many steps to check against the schema" };
-const EXHAUSTED = new RangeError("a check has used up its steps");
+const UNEXPLAINED: Violation = { path: "", message: "does not match the schema" };
 
-class CompiledSchema {
-  readonly #schema: object;
-  readonly #isValid: ValidateFunction;
-  /**
-   * A second validation function, which finds all errors instead of stopping at the first. It is slower, and is
-   * compiled only when the first invalid value is seen.
-   */
-  #explain: ValidateFunction | undefined;
-  #stepsLeft = 0;
+const schemas = /* @__PURE__ */ new Map<string, ReadSchema>();
 
-  readonly #spend = (steps: number): void => {
-    if ((this.#stepsLeft -= steps) < 0) throw EXHAUSTED;
-  };
+function schemaOf(text: string): ReadSchema {
+  if (schemas.size > READ_SCHEMAS_MAX) schemas.clear();
+  const schema = schemas.get(text) ?? readSchema(parsed(text.replace(ROUNDED_SCHEMA, "")));
+  schemas.set(text, schema);
+  return schema;
+}
 
-  readonly #spell = (value: unknown): string => {
-    const text = canonicalJson(value as Json);
-    this.#spend(text.length / 4);
-    return text;
-  };
+function parsed(text: string): Json {
+  const json = parseJson(text);
+  if (!json.ok) throw new Error(`it ${json.reason}`);
+  return json.value;
+}
 
-  /**
-   * `text` is the JSON Schema. With `isNew`, this also throws if the schema itself violates the JSON Schema
-   * specification. That test takes much longer than compiling, so it is skipped for a schema that was accepted earlier.
-   */
-  constructor(text: string, isNew: boolean) {
-    this.#schema = enforceable(JSON.parse(text)) as object;
-    this.#isValid = this.#compile({ validateSchema: isNew });
-  }
-
-  violationsOf(json: string): readonly Violation[] {
-    const value: unknown = JSON.parse(json);
-    const run = <T>(check: () => T): T | undefined => {
-      this.#stepsLeft = STEPS.beyond + STEPS.perCharacter * json.length;
-      try {
-        return check();
-      } catch (error) {
-        // A RangeError means that the check has used up its steps, or has overflowed the stack. The latter happens if a
-        // schema refers to itself without descending into the value.
-        if (error instanceof RangeError) return undefined;
-        throw error;
-      }
-    };
-    const isValid = run(() => this.#isValid(value));
-    if (isValid !== false) return isValid === true ? [] : [TOO_COSTLY];
-    const explain = (this.#explain ??= this.#compile({ allErrors: true }));
-    const all = run(() => (explain(value) ? [] : violationsIn(explain.errors ?? [], this.#spell)));
-    // If listing all errors takes too many steps, report those that the first check has found, but without their
-    // `kind`. Nodes allow an edit to keep a violation that the old value already had, and recognize it by its `kind`.
-    // With an incomplete list they could not tell that the edit adds no new violation, so none may count as an old one.
-    const first = (): Violation[] =>
-      violationsIn(this.#isValid.errors?.slice(0, 100) ?? [], String).map(({ path, message }) => ({ path, message }));
-    const violations = all ?? first();
-    this.#isValid.errors = explain.errors = null;
-    return violations;
-  }
-
-  #compile({ validateSchema = false, allErrors = false }): ValidateFunction {
-    const { Ajv2020, _ } = loadAjv();
-    const regExp = Object.assign((source: string) => new Pattern(source, this.#spend), { code: "Pattern" });
-    const ajv = new Ajv2020({
-      allErrors,
-      meta: validateSchema,
-      validateSchema: false,
-      verbose: allErrors,
-      strict: false,
-      ownProperties: true,
-      inlineRefs: false,
-      multipleOfPrecision: 9,
-      code: { regExp, optimize: false },
-    });
-    if (validateSchema) {
-      this.#stepsLeft = Infinity;
-      const [error] = ajv.validateSchema(this.#schema) === true ? [] : (ajv.errors ?? []);
-      if (error !== undefined) throw new Error(`#${error.instancePath} ${error.message}`);
+/** Returns a value's violations, and the steps that it took to find them. */
+export function judge(text: string, json: string): { violations: readonly Violation[]; steps: number } {
+  const { root } = schemaOf(text);
+  const value = ROUNDED_SCHEMA.test(text) ? (JSON.parse(json) as Json) : parsed(json);
+  const budget = sharedLimits.schemaStepsBase + sharedLimits.schemaStepsPerChar * json.length;
+  const run = new Run(budget);
+  const attempt = (found?: Findings): boolean | undefined => {
+    try {
+      return checkOf(root)(value, run, found, "");
+    } catch (error) {
+      // The check has used up its steps, or has overflowed the stack on a very long chain of references.
+      if (error instanceof RangeError) return undefined;
+      throw error;
     }
-    for (const name of FORMAT_NAMES) {
-      let test: ((text: string) => boolean) | undefined;
-      ajv.addFormat(name, (text) => (test ??= formatTest(name, this.#spend))(text));
-    }
-    // Replace Ajv's own `uniqueItems`, which takes quadratic time for elements such as objects, because it compares
-    // each with every other one.
-    ajv.removeKeyword("uniqueItems").addKeyword({
-      keyword: "uniqueItems",
-      type: "array",
-      errors: false,
-      error: { message: "must not have equal elements" },
-      validate: (isOn: boolean, list: unknown[]) => !isOn || new Set(list.map(this.#spell)).size === list.length,
-    });
-    const spendOn = (cost: number, value: unknown): void => this.#spend(cost + breadthOf(value));
-    ajv.addKeyword({
-      keyword: COST,
-      before: "$ref",
-      trackErrors: true,
-      code({ gen, data, schema, parentSchema, errsCount }) {
-        // After a `$ref` that fails, Ajv copies the list of all errors so far. So for a subschema with a `$ref`, the
-        // length of that list also counts against the validation's limit of steps.
-        const cost = parentSchema["$ref"] === undefined ? _`${schema}` : _`${schema} + ${errsCount} / 8`;
-        gen.code(_`${gen.scopeValue("func", { ref: spendOn })}(${cost}, ${data})`);
-      },
-    });
-    return ajv.compile(this.#schema);
-  }
+  };
+  const isValid = attempt();
+  const steps = budget - run.stepsLeft;
+  if (isValid !== false) return { violations: isValid === true ? [] : [TOO_COSTLY], steps };
+  run.stepsLeft = budget;
+  const found = new Findings(run);
+  const isComplete = attempt(found) !== undefined;
+  return { violations: isComplete ? found.list() : someOf(found), steps: steps + budget - run.stepsLeft };
 }
 
 /**
- * Estimates the work that one subschema's keywords may do on a value without descending into it, in the steps that
- * count against a validation's limit. The steps grow with the length of a string or an array, and with the number of an
- * object's fields.
+ * Reports an incomplete list of violations, without their `kind`. Nodes allow an edit to keep a violation that the old
+ * value already had, and recognize it by its `kind`. With an incomplete list they could not tell that the edit adds no
+ * new violation, so none may count as an old one.
  */
-function breadthOf(value: unknown): number {
-  if (typeof value === "string") return value.length / 8;
-  if (typeof value !== "object" || value === null) return 0;
-  return Array.isArray(value) ? value.length / 4 : 2 * Object.keys(value).length;
+function someOf(found: Findings): Violation[] {
+  const telling = found.list().filter(({ role }) => role === undefined);
+  return telling.length === 0 ? [UNEXPLAINED] : telling.slice(0, 100).map(({ path, message }) => ({ path, message }));
 }
 
-const compiled = new Map<string, CompiledSchema>();
-
 export const schemaValidator: SchemaValidator = {
-  problemOf(text) {
+  problemOf(text, isStored = false) {
     try {
-      const schema = new CompiledSchema(text, true);
-      const isEndless = ["null", "{}", "[]", '""', "0"].some((json) => schema.violationsOf(json)[0] === TOO_COSTLY);
-      return isEndless ? 'its keywords "$ref" go in a circle, or multiply the work of a check' : undefined;
+      const { objection } = readSchema(parsed(text));
+      return isStored ? undefined : objection;
     } catch (error) {
       return (error as Error).message;
     }
   },
-  violationsOf(text, json) {
-    if (compiled.size > COMPILED_MAX) compiled.clear();
-    const schema = compiled.get(text) ?? new CompiledSchema(text, false);
-    compiled.set(text, schema);
-    return schema.violationsOf(json);
-  },
+  unknownToRelease07: (text) => unknownToRelease07(parsed(text)),
+  violationsOf: (text, json) => judge(text, json).violations,
 };

@@ -1,51 +1,75 @@
-/**
- * Converts the errors of Ajv, the JSON Schema validator, into violations that each have the path of the invalid or
- * missing part. No message quotes the invalid value.
- */
+/** Collects the violations that a check finds, each with the path of the invalid or missing part. */
 import type { Violation } from "@kvorum/core/client";
-import type { ErrorObject } from "ajv";
+import type { Run } from "./run.js";
 
-const SUMMARIES = new Set(["anyOf", "oneOf", "if", "propertyNames"]);
+const STEPS_PER_VIOLATION = 16;
 
 /**
- * Converts Ajv's errors into violations. An error that only summarizes others, such as that of `anyOf`, is left out if
- * a more specific one exists at or below its path. So is the error "must be null", which a nullable field adds to its
- * real problem. `spell` turns the invalid value into a text for the violation's `kind`, by which the same violation is
- * recognized in another version of the value. So it must return the same text for equal values.
+ * The violations of one subschema by one value. Findings contain each other, so that those of a shared subschema are
+ * computed once and never copied.
  */
-export function violationsIn(errors: readonly ErrorObject[], spell: (value: unknown) => string): Violation[] {
-  const telling = errors.filter(({ keyword, params }) => !SUMMARIES.has(keyword) && params["type"] !== "null");
-  const explained = new Set(telling.flatMap(({ instancePath }) => pathsDownTo(instancePath)));
-  const others = errors.filter(({ instancePath }) => !explained.has(instancePath));
-  return [...telling, ...others].map((error) => violationOf(error, spell));
-}
+export class Findings {
+  /** The number of violations, without those of the alternatives. */
+  count = 0;
+  readonly #entries: (Violation | Findings)[] = [];
+  readonly #alternatives: Findings[] = [];
 
-function pathsDownTo(path: string): string[] {
-  const paths = [path];
-  for (let end = path.lastIndexOf("/"); end >= 0; end = end === 0 ? -1 : path.lastIndexOf("/", end - 1))
-    paths.push(path.slice(0, end));
-  return paths;
-}
+  constructor(private readonly run: Run) {}
 
-function violationOf(error: ErrorObject, spell: (value: unknown) => string): Violation {
-  const { keyword, instancePath, schemaPath, data, message = "is not valid" } = error;
-  const { missingProperty, additionalProperty, limit, allowedValues, allowedValue } = error.params;
-  const below = (name: string): string => `${instancePath}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
-  if (typeof missingProperty === "string")
-    return { path: below(missingProperty), message: "is required", kind: `${schemaPath} ${missingProperty}` };
-  if (typeof additionalProperty === "string") {
-    const kind = `${schemaPath} ${spell([additionalProperty, (data as Record<string, unknown>)[additionalProperty]])}`;
-    return { path: below(additionalProperty), message: "is not a field of the schema", kind };
+  /**
+   * Adds a violation, and returns false, as the check must. No `message` quotes the invalid value. `kind` and `excess`
+   * identify the violation in another version of the value, so they must not depend on parts that have no share in it.
+   */
+  add(path: string, message: string, kind: string, excess = 0): false {
+    this.count++;
+    return this.#push({ path, message, kind, excess });
   }
-  if (typeof limit === "number")
-    return { path: instancePath, message, kind: schemaPath, excess: Math.abs(sizeOf(data) - limit) };
-  const allowed = keyword === "enum" ? (allowedValues as unknown[]) : keyword === "const" ? [allowedValue] : undefined;
-  const choices = allowed?.slice(0, 10).map((each) => JSON.stringify(each));
-  const said = choices && `must be ${choices.join(" or ")}${allowed?.length === choices.length ? "" : " …"}`;
-  return { path: instancePath, message: said ?? message, kind: `${schemaPath} ${spell(data)}` };
+
+  include(findings: Findings): void {
+    this.count += findings.count;
+    this.#entries.push(findings);
+  }
+
+  /**
+   * Adds the violations of a union, given those of each alternative that the value may be meant for. The closest one is
+   * reported. The others are noted, because an edit may bring the value closer to one of them. A summary keeps an edit
+   * from using those notes to move the value further from all, or to add another such value.
+   */
+  addUnion(path: string, kind: string, alternatives: readonly Findings[]): false {
+    const closest = alternatives.reduce((best, each) => (each.count < best.count ? each : best));
+    this.include(closest);
+    if (alternatives.length === 1) return false;
+    this.#alternatives.push(...alternatives);
+    const message = "must match one of the schema's alternatives";
+    return this.#push({ path, message, kind, excess: closest.count, role: "summary" });
+  }
+
+  #push(violation: Violation): false {
+    this.#entries.push(violation);
+    this.run.spend(STEPS_PER_VIOLATION);
+    return false;
+  }
+
+  list(): Violation[] {
+    const violations: Violation[] = [];
+    const seen = new Set<Findings>();
+    const visit = (findings: Findings, isAlternative: boolean): void => {
+      if (seen.has(findings)) return;
+      seen.add(findings);
+      for (const entry of findings.#entries) {
+        if (entry instanceof Findings) visit(entry, isAlternative);
+        else violations.push(isAlternative ? { ...entry, role: "alternative" } : entry);
+      }
+    };
+    visit(this, false);
+    // The loop also reaches the findings that it adds to the set.
+    for (const findings of seen) for (const each of findings.#alternatives) visit(each, true);
+    return violations;
+  }
 }
 
-function sizeOf(data: unknown): number {
-  if (typeof data === "number") return data;
-  return typeof data === "string" || Array.isArray(data) ? data.length : Object.keys(data as object).length;
+/** The JSON Pointer of a member or element. A check that lists no violations needs none, and saves the work. */
+export function below(path: string, name: string | number, found: Findings | undefined): string {
+  if (found === undefined) return path;
+  return `${path}/${typeof name === "number" ? name : name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
 }

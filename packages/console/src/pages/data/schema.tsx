@@ -1,4 +1,5 @@
 /** A bucket's schema: as text on its page, as a field of its settings, and the fields of a value that it has refused. */
+import { parseWithDigits } from "@kvorum/core/checks";
 import type { Problem } from "../../data/api.js";
 import { typed } from "../../parts/dialog.js";
 import type { BucketConfig } from "./types.js";
@@ -35,7 +36,7 @@ export function SchemaField({ schema }: { readonly schema: Schema | null }) {
 /** @throws Error if the field is neither empty nor JSON */
 export function schemaIn(form: FormData): NonNullable<Schema> | null {
   try {
-    return JSON.parse(typed(form, "schema") || "null") as NonNullable<Schema> | null;
+    return parseWithDigits(typed(form, "schema") || "null") as NonNullable<Schema> | null;
   } catch (error) {
     throw new Error(`the schema is not JSON: ${(error as Error).message}`, { cause: error });
   }

@@ -87,6 +87,19 @@ export function compareDecimals(a: Decimal, b: Decimal): number {
   return (x.point === y.point ? x.digits > y.digits : x.point > y.point) ? signOf(x) : -signOf(x);
 }
 
+/** Whether `number` divided by `divisor`, which must not be zero, is exactly an integer. */
+export function isMultipleOf(number: Decimal, divisor: Decimal): boolean {
+  if (Number.isSafeInteger(number) && Number.isSafeInteger(divisor))
+    return (number as number) % (divisor as number) === 0;
+  const x = partsOf(number);
+  const y = partsOf(divisor);
+  if (x.digits === "") return true;
+  const zeros = Number(x.point - y.point) - x.digits.length + y.digits.length;
+  // Each zero supplies the factors 2 and 5, and a divisor has fewer than four of either for each of its digits.
+  const useful = Math.min(zeros, 4 * y.digits.length);
+  return zeros >= 0 && (y.digits === "1" || BigInt(x.digits + "0".repeat(useful)) % BigInt(y.digits) === 0n);
+}
+
 /** Whether the number has few enough digits for {@link addDecimals}. */
 export function isAddable(number: Decimal): boolean {
   if (typeof number === "number") return true;

@@ -53,11 +53,12 @@ export function checkJson(
   primitives: Primitives,
   found: () => readonly (Written | undefined)[] = () => [],
 ): Outcome<undefined> {
-  let added = violationsOf(json, demands, primitives);
+  const all = violationsOf(json, demands, primitives).filter(({ role }) => role !== "alternative");
+  let added = all;
   for (const each of added.length === 0 ? [] : found()) {
     const content = each && contentOf({ value: each.value, contentType: "application/json" }, primitives.text);
     if (content?.kind === "json" && added.length > 0)
-      added = without(added, violationsOf(content, demands, primitives));
+      added = fewerOfEachKind(added, without(all, violationsOf(content, demands, primitives)));
   }
   return added.length === 0 ? VALID : refusalFor(added);
 }
@@ -97,6 +98,15 @@ function without(violations: readonly Violation[], earlier: readonly Violation[]
       if (isKept) left?.pop();
       return !isKept;
     });
+}
+
+/** The values that an edit has found mostly have the same violation. It must not excuse a new one for each of them. */
+function fewerOfEachKind(a: readonly Violation[], b: readonly Violation[]): Violation[] {
+  const surplus = new Map<string | undefined, number>();
+  for (const { kind } of a) surplus.set(kind, (surplus.get(kind) ?? 0) + 1);
+  for (const { kind } of b) surplus.set(kind, (surplus.get(kind) ?? 0) - 1);
+  const isFewerInB = ({ kind }: Violation): boolean => (surplus.get(kind) ?? 0) > 0;
+  return [...a.filter((each) => !isFewerInB(each)), ...b.filter(isFewerInB)];
 }
 
 function hugeNumbersIn(source: string): Violation[] {
@@ -160,7 +170,8 @@ function mistypedAt(path: readonly string[], value: Json, needed: string, rule: 
 
 function refusalFor(violations: readonly Violation[]): Outcome<never> {
   const byPath = new Map<string, Issue>();
-  for (const { path, message } of violations)
+  const telling = violations.filter(({ role }) => role !== "summary");
+  for (const { path, message } of telling.length > 0 ? telling : violations)
     if (byPath.size < ISSUES_MAX && !byPath.has(path))
       byPath.set(path, { path: abridged(path, 500), message: abridged(message, 500) });
   const issues = [...byPath.values()];

@@ -17,6 +17,7 @@ import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { schemaText } from "../api/schema-setting.js";
+import { hasRelease07 } from "../membership/facts/release-0.7.js";
 import type { Environment } from "../environment.js";
 
 export interface BucketAdminOptions {
@@ -77,15 +78,19 @@ export class BucketAdmin {
    * Validates a change of settings, and publishes it on this member. This is the local step of {@link set}, without its
    * quorum, and without checking whether a link to another site forbids the change.
    */
-  *apply(bucket: string, edit: BucketEdit, requester?: Requester): Task<Outcome<true>> {
+  *apply(bucket: string, { isRestore = false, ...asked }: BucketEdit, requester?: Requester): Task<Outcome<true>> {
     const { buckets, quorum } = this.#options;
+    const { schema: old } = buckets.config(bucket);
+    // A schema that is set again stays as it is stored, with the meaning that the release which accepted it gave it.
+    const isSame = asked.schema && old && schemaText(asked.schema) === schemaText(old);
+    const edit = isSame ? { ...asked, schema: old } : asked;
     const change = buckets.wholeChangeOf(bucket, edit);
     const problem = edit.parts && bucketChangeProblem(change);
     if (problem !== undefined) return fail("bad-parameter", problem);
     const refusal =
       this.#kindRefusal(bucket, change) ??
       this.#indexesRefusal(bucket, change) ??
-      this.#schemaRefusal(bucket, change) ??
+      (isSame ? undefined : this.#schemaRefusal(bucket, change, isRestore)) ??
       (yield* this.#keysRefusal(bucket, change));
     // Another request may have created the bucket while this one was waiting.
     const late = (): Outcome<never> | undefined =>
@@ -102,16 +107,20 @@ export class BucketAdmin {
     return has.value ? exists(bucket) : undefined;
   }
 
-  #schemaRefusal(bucket: string, { schema }: BucketChange): Outcome<never> | undefined {
+  #schemaRefusal(bucket: string, { schema }: BucketChange, isRestore: boolean): Outcome<never> | undefined {
     if (!schema) return undefined;
-    const { buckets } = this.#options;
+    const { environment, facts, membership } = this.#options;
     if (bucket === SYSTEM_BUCKET) return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself`);
+    const refuse = (why: string): Outcome<never> => fail("bad-parameter", abridged(`the schema is refused: ${why}`));
+    const { schemas } = environment.primitives;
+    if (schemas === undefined) return refuse("this node has no validator");
     const text = schemaText(schema);
-    const { schema: old } = buckets.config(bucket);
-    if (old !== undefined && schemaText(old) === text) return undefined;
-    const { schemas } = this.#options.environment.primitives;
-    const problem = schemas === undefined ? "this node has no validator" : schemas.problemOf(text);
-    return problem === undefined ? undefined : fail("bad-parameter", abridged(`the schema is refused: ${problem}`));
+    const problem = schemas.problemOf(text, isRestore);
+    if (problem !== undefined) return refuse(problem);
+    const isMixed = hasRelease07(facts.gossip, membership.memberTable.ring.members);
+    const unknown = isMixed ? schemas.unknownToRelease07(text) : undefined;
+    if (unknown === undefined) return undefined;
+    return refuse(`a member still runs 0.7.0, which cannot read its keyword "${unknown}"; upgrade all members first`);
   }
 
   /**

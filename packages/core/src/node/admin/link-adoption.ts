@@ -39,7 +39,7 @@ export class LinkAdoption {
       if (refusal !== undefined) return refusal;
     }
     for (const { bucket, settings } of due) {
-      const applied = yield* bucketAdmin.apply(bucket, settings);
+      const applied = yield* bucketAdmin.apply(bucket, { ...settings, isRestore: true });
       if (!applied.ok) return applied;
     }
     const sources = all.map((adoption) => adoption.sources);

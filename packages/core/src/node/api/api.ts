@@ -113,6 +113,8 @@ export type BucketEdit = BucketChange & {
   readonly parts?: SettingParts | undefined;
   /** Fails with `exists` if the bucket has settings or keys. Only the HTTP API offers it. */
   readonly ifAbsent?: boolean;
+  /** The settings come from a backup or a linked site, so a schema passes if any release has accepted it. */
+  readonly isRestore?: boolean;
 };
 
 /**

@@ -8,6 +8,7 @@ import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
 import { areSources } from "../../links/sources.js";
 import type { BucketChange, BucketConfig } from "../api/api.js";
 import { bucketChangeProblem, defaultBucketSettings } from "../api/bucket-change.js";
+import { withSchemaDigits } from "../api/schema-setting.js";
 import { withRenamedValues } from "../membership/facts/bucket-entry.js";
 
 export interface ToldSettings {
@@ -29,7 +30,7 @@ export function sharedOf({ conflicts, ordered = false, ttl, merge, changes, sche
 /** Parses the settings of one bucket from another site's greeting. Returns undefined if they are invalid. */
 export function parseSettings(json: string): ToldSettings | undefined {
   try {
-    const told = JSON.parse(json) as BucketConfig & { sources: unknown };
+    const told = withSchemaDigits(JSON.parse(json) as BucketConfig & { sources: unknown }, json);
     const settings = sharedOf(withRenamedValues(told));
     const { sources } = told;
     const isValid = settings.conflicts !== undefined && bucketChangeProblem(settings) === undefined;

@@ -3,13 +3,13 @@ import { ok, type Outcome } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
 import { checkValue, type Demands, type Written } from "../../merging/write/value-check.js";
 import type { BucketConfig, Reply } from "../api/api.js";
-import { schemaText } from "../api/schema-setting.js";
+import { enforcedText } from "../api/schema-setting.js";
 
 const NO_RULES = {};
 
 /** A last-write-wins bucket applies no merge rules, so they demand no types there. */
 export function demandsOf({ merge = NO_RULES, conflicts, schema }: BucketConfig): Demands {
-  return { rules: conflicts === "lww" ? NO_RULES : merge, schema: schema && schemaText(schema) };
+  return { rules: conflicts === "lww" ? NO_RULES : merge, schema: schema && enforcedText(schema) };
 }
 
 /** A bucket without a schema or merge rules stores any bytes. */

@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { readFile } from "node:fs/promises";
 import { createPrimitives, schemaValidator } from "@kvorum/client/internal";
 import { bucketChangeProblem, checkPut, schemaText, type BucketConfig, type JsonSchema } from "@kvorum/core";
-import { syntaxErrorSuffix } from "@kvorum/core/checks";
+import { parseWithDigits, syntaxErrorSuffix } from "@kvorum/core/checks";
 import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
 import { usageError } from "../../terminal/exit.js";
@@ -19,7 +19,7 @@ export async function schemaIn(file: string): Promise<JsonSchema | null> {
   const text = new TextDecoder().decode(bytes);
   let schema: JsonSchema;
   try {
-    schema = JSON.parse(text) as JsonSchema;
+    schema = parseWithDigits(text) as JsonSchema;
   } catch {
     throw usageError(`${file} is not JSON${syntaxErrorSuffix(text)}`);
   }

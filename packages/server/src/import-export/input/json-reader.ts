@@ -2,7 +2,7 @@
  * Turns JSON records into import entries. The records are lines of `kvorum export`, or, with `--key`, arbitrary objects
  * or DynamoDB items.
  */
-import { nestingProblem, quoted, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
+import { nestingProblem, quoted, syntaxErrorSuffix, withSchemaDigits, type TextPlace } from "@kvorum/core/checks";
 import { messageOf } from "../../terminal/exit.js";
 import { itemOf, shownItem, type ImportEntry, type SourceItem } from "../entry.js";
 import { lineEntry, settingsOf } from "../json-lines.js";
@@ -68,7 +68,8 @@ export class JsonReader {
     const settings = settingsOf(record);
     this.#hasFitted ||=
       settings !== undefined || (!this.#isDynamoDb && "key" in record && ("value" in record || "siblings" in record));
-    return settings === undefined ? itemOf(lineEntry(record, json), line) : { settings, progress: 0 };
+    if (settings === undefined) return itemOf(lineEntry(record, json), line);
+    return { settings: withSchemaDigits(settings, fieldText(json.trim(), "settings") ?? ""), progress: 0 };
   }
 
   #recognise(record: Fields): void {

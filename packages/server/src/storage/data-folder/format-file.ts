@@ -25,7 +25,7 @@ export function isFormatLeftover(name: string): boolean {
  * The version of a data folder's on-disk format that this release writes. Folders of earlier formats, back to
  * {@link OLDEST}, are migrated to it.
  */
-export const FORMAT = 8;
+export const FORMAT = 9;
 export const FORMAT_OF_RELEASE_02 = 4;
 export const FORMAT_OF_RELEASE_03 = 5;
 export const FORMAT_OF_RELEASE_04 = 6;

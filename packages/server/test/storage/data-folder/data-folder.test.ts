@@ -70,23 +70,23 @@ describe("opening a data folder", () => {
       expect(opened.storagePath).toBe(join(path, "lmdb"));
       await opened.release();
       const format: unknown = JSON.parse(await readFile(join(path, "FORMAT"), "utf8"));
-      expect(format).toEqual({ format: 8, engine: "lmdb", createdBy: "kvorum 0.1.0" });
+      expect(format).toEqual({ format: 9, engine: "lmdb", createdBy: "kvorum 0.1.0" });
       await (await openDataFolder(path, { ...options, createdBy: "kvorum 0.2.0" })).release();
       expect(JSON.parse(await readFile(join(path, "FORMAT"), "utf8"))).toEqual(format);
     }
   });
 
   it("is refused if its format is newer, and the message names the version that made it", async () => {
-    await put("FORMAT", JSON.stringify({ format: 9, createdBy: "kvorum 9.1.0\u001b[31m", engines: ["new"] }));
+    await put("FORMAT", JSON.stringify({ format: 10, createdBy: "kvorum 9.1.0\u001b[31m", engines: ["new"] }));
     expect(await refusal()).toBe(
-      `${folder} has format 9, made by kvorum 9.1.0?[31m; this Kvorum reads up to 8: start a newer one on it`,
+      `${folder} has format 10, made by kvorum 9.1.0?[31m; this Kvorum reads up to 9: start a newer one on it`,
     );
   });
 
   it("is refused if its format is older, and the message says how to move the keys", async () => {
     await put("FORMAT", JSON.stringify({ format: 1, engine: "lmdb", createdBy: "kvorum 0.1.0" }));
     expect(await refusal()).toBe(
-      `${folder} has format 1, made by kvorum 0.1.0; this Kvorum reads formats 2 to 8: export its keys with ` +
+      `${folder} has format 1, made by kvorum 0.1.0; this Kvorum reads formats 2 to 9: export its keys with ` +
         "the older one, and import them into a new directory",
     );
   });

@@ -9,17 +9,18 @@ import {
   type BucketEdit,
   unknownList,
 } from "@kvorum/core";
+import { withSchemaDigits } from "@kvorum/core/checks";
 import type { z } from "zod";
 import type { Table } from "../../../dynamodb/model/table.js";
 import { emptyPage } from "../../../conflicts/empty-bucket.js";
 import { readBody } from "../../../network/http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
-import { checkDocument, readDocument } from "../json-body.js";
+import { checkDocument, readDocument, USUAL_EXTENT } from "../json-body.js";
 import { createsBucket } from "../keys/conditions.js";
 import { order, SMALL } from "../keys/key-work.js";
 import { secondsOf } from "../lifetimes.js";
-import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
+import { bucketOf, checkedQuorum, isRestore, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import { bucketChange, bucketPatch, emptyOrder } from "./schemas.js";
 import type { Target } from "../target.js";
@@ -69,12 +70,12 @@ export function get(exchange: Exchange, target: Target): void {
 
 export function put(exchange: Exchange, target: Target): void {
   const condition = createsBucket(exchange.operation, exchange.request) && { ifAbsent: true };
-  set(exchange, target, (body, n) => ({ ...changeOf(readDocument(bucketChange, body, EXAMPLE), n), ...condition }));
+  set(exchange, target, (body, n) => ({ ...changeOf(settingsIn(bucketChange, body), n), ...condition }));
 }
 
 export function patch(exchange: Exchange, target: Target): void {
   set(exchange, target, (body, n) => {
-    const { merge, indexes, ...others } = readDocument(bucketPatch, body, EXAMPLE);
+    const { merge, indexes, ...others } = settingsIn(bucketPatch, body);
     const named = Object.entries({ ...others, ...(merge === null && { merge }), ...(indexes === null && { indexes }) });
     const defaults: Record<string, unknown> = { ...defaultBucketSettings, n, consistency: "available", ordered: false };
     const wholes = Object.fromEntries(named.map(([name, value]) => [name, value ?? defaults[name]]));
@@ -83,11 +84,18 @@ export function patch(exchange: Exchange, target: Target): void {
   });
 }
 
+function settingsIn<S extends z.ZodType>(shape: S, body: Uint8Array): z.infer<S> {
+  // A schema may have as many properties as its size allows.
+  const settings = readDocument(shape, body, EXAMPLE, { ...USUAL_EXTENT, members: USUAL_EXTENT.parts });
+  return withSchemaDigits(settings, new TextDecoder().decode(body));
+}
+
 function set(exchange: Exchange, target: Target, read: (body: Uint8Array, n: number) => BucketEdit): void {
   const { node, limits } = exchange.api;
   const bucket = bucketOf(target);
+  const restore = isRestore(exchange, target.query, bucket) && { isRestore: true };
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
-    const change = read(body, node.bucketConfig(bucket).n);
+    const change = { ...read(body, node.bucketConfig(bucket).n), ...restore };
     exchange.ask<BucketConfig>(
       (reply) => node.setBucketConfig(bucket, change, reply, exchange.requester),
       (config) => answerConfig(exchange, config),

@@ -5,6 +5,10 @@ import * as lists from "../keys/list-handlers.js";
 import { noKeys, type HttpOperation } from "../operation.js";
 import * as handlers from "./handlers.js";
 
+const restore = {
+  ...parameters.restore,
+  description: "The settings come from a backup, so the schema may be one that only an earlier release accepted",
+};
 const changed = {
   "200": json("BucketConfig", "The new settings, stored on a majority of nodes and in effect on all nodes that are up"),
   ...problems(
@@ -95,6 +99,7 @@ export const bucketOperations: readonly HttpOperation[] = [
         description: "With *, only create the bucket: fail with 412 if it already has settings or keys",
         schema: { type: "string", enum: ["*"] },
       },
+      restore,
     ],
     requestBody: { required: true, content: jsonContent("BucketChange") },
     responses: { ...changed, ...problems("exists") },
@@ -108,7 +113,7 @@ export const bucketOperations: readonly HttpOperation[] = [
     operationId: "patchBucket",
     tags: ["buckets"],
     summary: "Change a bucket's settings with a JSON Merge Patch; omitted rules and indexes are left unchanged",
-    parameters: [parameters.bucketInPath],
+    parameters: [parameters.bucketInPath, restore],
     requestBody: { required: true, content: jsonContent("BucketPatch", "application/merge-patch+json") },
     responses: changed,
   },
