@@ -94,6 +94,47 @@ test("--prefix deletes a tenant with its collections and index entries, while a 
   expect(await run(purge, env())).toMatchObject({ code: 0, deleted: 0 });
 });
 
+test.each([
+  ["available", {}],
+  ["consistent", { consistency: "consistent" }],
+])(
+  "I2901: a purge of a collection in a bucket that is %s is refused, and one of an item is not",
+  async (kind, settings) => {
+    const bucket = `diaries-${kind}`;
+    await configure(http(), bucket, { ordered: true, ...settings });
+    for (const sort of ["", "a", "b"]) await set(http(), `${kv(bucket, "acme/")}?sort=${sort}`, { sort });
+    const handle = kind === "available" ? client.documents(bucket) : client.consistentBucket(bucket, { codec: json() });
+    const refusal = expect.stringContaining("a purge needs the sort key of an item");
+    await expect(handle.delete("acme/", { purge: true })).rejects.toMatchObject({
+      code: "bad-parameter",
+      message: refusal,
+    });
+    expect(jsonOf(await http().delete(`${kv(bucket, "acme/")}?purge=true`))).toMatchObject({
+      status: 400,
+      detail: refusal,
+    });
+    expect(await cli(`delete ${bucket} acme/ --purge`)).toMatchObject({ code: 2, stderr: refusal });
+    expect(await entriesOf(http(), bucket)).toHaveLength(3);
+
+    await handle.collection("acme/").delete("a", { purge: true });
+    expect(await entriesOf(http(), bucket)).toHaveLength(2);
+    expect((await cli(`delete ${bucket} --prefix acme --purge --yes`)).code).toBe(0);
+    expect(await entriesOf(http(), bucket)).toEqual([]);
+  },
+);
+
+test.each<[string, (key: string) => Promise<unknown>]>([
+  ["client", (key) => client.consistentBucket("vault", { codec: json() }).delete(key, { purge: true })],
+  ["http", (key) => http().delete(`${kv("vault", key)}?purge=true`)],
+])("I2900: after a purge by %s in a consistent bucket, a repeated patch has no value", async (key, purge) => {
+  await configure(http(), "vault", { consistency: "consistent" });
+  const headers = { "content-type": "application/merge-patch+json", "idempotency-key": key };
+  const patch = async () => (await http().send("PATCH", kv("vault", key), headers, '{"pin":"SECRET"}')).body.toString();
+  expect(await patch()).toContain("SECRET");
+  await purge(key);
+  expect(await patch()).toMatch(/^(?!.*SECRET).*outcome-unknown/);
+});
+
 test("--prefix and --purge work in a consistent bucket", async () => {
   const seats = client.consistentBucket("seats", { codec: json() });
   for (const key of ["a/1", "a/2", "b/1", "b/2"]) await seats.put(key, 1);

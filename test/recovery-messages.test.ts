@@ -18,8 +18,8 @@ beforeAll(async () => {
   const { http } = cluster().node(0);
   for (const name of ["shop", "gone"])
     tokens[name] = await run(["token", "create", name, "--right", "read", "--grants"], env());
-  for (const line of ["join-token n2", "link invite branch --bucket b", "link invite closed --bucket c"])
-    expectDone(await run(line.split(" "), env()));
+  tokens["branch"] = await run(["link", "invite", "branch", "--bucket", "b"], env());
+  for (const line of ["join-token n2", "link invite closed --bucket c"]) expectDone(await run(line.split(" "), env()));
   for (const line of ["token revoke gone", "link remove closed"]) await kvorum(line.split(" "), { env: env() });
   await http.put("/v1/kv/files/large", randomBytes(100_000).toString("hex"));
   await mkdir(path("small"));
@@ -31,7 +31,7 @@ it("a whole restore names the tokens of the backup, and revokes all but those th
   const revoke = `kvorum token revoke ${tokens["shop"]?.["id"]}`;
   expect(said["tokens"]).toMatchObject([
     { name: expect.stringMatching(/^admin-n1/), kind: "access", kept: false },
-    { name: "branch", kind: "link", revoke: "kvorum link remove branch" },
+    { name: "branch", kind: "link", kept: false },
     { name: "n2", kind: "join", kept: false },
     { name: "shop", kind: "access", revoke, kept: true },
   ]);
@@ -47,6 +47,15 @@ it("a whole restore names the tokens of the backup, and revokes all but those th
     (await node.http.get("/v1/whoami", { authorization: `Bearer ${token as string}` })).status;
   const all = [cluster().node(0).http.token, tokens["shop"]?.["token"], renewed];
   expect(await Promise.all(all.map(statusWith))).toEqual([401, 200, 200]);
+
+  // A valid token gets as far as the missing WebSocket headers.
+  const linkStatusWith = async (token: unknown) =>
+    (await node.http.get("/v1/link", { authorization: `Bearer ${token as string}` })).status;
+  expect(await linkStatusWith(tokens["branch"]?.["token"])).toBe(401);
+  const there = { KVORUM_URL: node.http.url, KVORUM_TOKEN: renewed };
+  expect(JSON.stringify(await run(["link", "list"], there))).toContain("repeat the invitation of branch");
+  const invited = await run(["link", "invite", "branch", "--bucket", "b"], there);
+  expect(await linkStatusWith(invited["token"])).toBe(400);
 });
 
 it.each([

@@ -165,15 +165,24 @@ class ConsistentBucket(Keyspace[Versioned]):
     ) -> None:
         """Deletes the value. If it has another version than `if_version`, it raises a ConditionFailedError.
 
-        A consistent bucket keeps no history, so `purge` has nothing more to erase.
+        With `purge`, no retry of an earlier patch or transaction returns the value either.
         """
         with self._cluster.call(timeout) as call:
-            await self._write_if(call, "DELETE", key, _condition(False, if_version), None, idempotency_key)
+            query = {"purge": "true"} if purge else None
+            await self._write_if(call, "DELETE", key, _condition(False, if_version), None, idempotency_key, query)
 
     async def _write_if(
-        self, call: Call, method: str, key: str, headers: dict[str, str], body: bytes | None, once: str | None
+        self,
+        call: Call,
+        method: str,
+        key: str,
+        headers: dict[str, str],
+        body: bytes | None,
+        once: str | None,
+        query: dict[str, str] | None = None,
     ) -> Reply:
-        reply = await self._write(call, method, key, headers, body, idempotency_key=once, expected=(200, 204, 412))
+        expected = (200, 204, 412)
+        reply = await self._write(call, method, key, headers, body, query=query, idempotency_key=once, expected=expected)
         if reply.response.status_code == 412:
             # A retry gets the result of the first attempt, so no attempt has written.
             call.may_have_written = False

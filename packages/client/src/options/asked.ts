@@ -85,9 +85,7 @@ export function writingOf(
     expires,
     contentType,
     explain: explain !== false,
-    // `purge` makes a delete erase the history of the key's overwritten values. A strongly consistent key, for which
-    // `register` is given, has no such history.
-    purge: register === undefined ? each.purge : undefined,
+    purge: each.purge,
     consistent: register !== undefined,
     ifVersion: register?.ifVersion,
     patch: register?.patch,

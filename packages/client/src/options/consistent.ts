@@ -62,8 +62,8 @@ export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "ti
    */
   readonly ifVersion?: string | undefined;
   /**
-   * In an eventually consistent bucket, this option makes a delete also erase the history of the key's overwritten
-   * values. A strongly consistent bucket keeps no such history, so it accepts the option, but ignores it.
+   * Also keeps the retries of earlier patches and transactions from returning the value. A strongly consistent bucket
+   * has no other history.
    */
   readonly purge?: boolean | undefined;
 }

@@ -145,6 +145,14 @@ export function consistentCommand(bucket: string, isOrdered = false): string {
   return bucketCommand(bucket, isOrdered ? "--consistent --ordered" : "--consistent");
 }
 
+/** Why a purge without a sort key is refused in an ordered bucket, where it would erase one item of many (I2901). */
+export function purgeOfCollectionText(bucket: string): string {
+  return (
+    `the bucket ${bucket} is ordered, so a purge needs the sort key of an item, and nothing was erased: purge each item ` +
+    "of the collection, or all keys with a prefix by `kvorum delete --prefix --purge`"
+  );
+}
+
 /** The error message for a request with a sort key in a bucket that is not ordered. */
 export function notOrderedText(bucket: string): string {
   return (

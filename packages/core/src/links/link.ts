@@ -20,7 +20,7 @@ export interface LinkTerms extends Narrowing {
   readonly insecure: boolean;
   /**
    * At the inviting site, the hash of the link's token. At the calling site, the token itself, encrypted
-   * (sealed-token.ts).
+   * (sealed-token.ts). Empty if a restore has revoked the invitation.
    */
   readonly secret: string;
   readonly keepDeletesMs: number;
@@ -122,6 +122,11 @@ export const EXAMPLE_PARTS: LinkParts = {
 
 export function isCalling({ terms }: SiteLink): boolean {
   return terms.to !== "";
+}
+
+/** Whether a restore has revoked the invitation, so that no site can connect until it is repeated. */
+export function isRevoked(link: SiteLink): boolean {
+  return !isCalling(link) && link.terms.secret === "";
 }
 
 /** Whether this site is the calling end of a read-only link, and so only receives changes. */

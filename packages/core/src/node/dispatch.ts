@@ -6,6 +6,8 @@ import { MalformedError } from "../base/bytes.js";
 import type { Caller } from "../access/rights.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { firstItemOf, isItem, SLASH } from "../base/key-id.js";
+import { purgeOfCollectionText } from "../base/names.js";
+import { purgeScopeOf } from "../versions/operation.js";
 import type { Link } from "../ports/network.js";
 import type { Certified, Remote } from "../wire/handshake.js";
 import { NO_LINK } from "../wire/link-messages.js";
@@ -415,7 +417,11 @@ export class Dispatcher {
     // A member validates a command before it forwards it, so an invalid command from a member is a protocol violation.
     if (problem !== undefined && via === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
-    if (isOrdered && !isItem(command.id)) command = { ...command, id: firstItemOf(environment.primitives, command.id) };
+    if (isOrdered && !isItem(command.id)) {
+      if (command.kind === "put" && purgeScopeOf(command.operation) === "key")
+        return answer(messageOf(fail("bad-parameter", purgeOfCollectionText(buckets.nameOf(command.id)))));
+      command = { ...command, id: firstItemOf(environment.primitives, command.id) };
+    }
     const request = api.request(command.id, {
       via,
       timeoutMs: deadlineMs,

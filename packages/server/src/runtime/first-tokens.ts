@@ -14,6 +14,7 @@ import {
   tokenText,
   type Access,
   type Log,
+  type NodeApi,
   type Primitives,
   type TokenRecord,
 } from "@kvorum/core";
@@ -67,8 +68,9 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
  * At the first start after a restore, revokes the tokens from the backup, because any of them may have been revoked
  * since the backup was taken. Only those that the operator has named stay valid. Returns whether this is such a start.
  */
-export function revokeRestored(access: Access, folder: string, log: Log): Promise<boolean> {
-  return followRevocation(folder, async ({ createdBeforeMs, kept: ids }) => {
+export function revokeRestored(access: Access, links: NodeApi["links"], folder: string, log: Log): Promise<boolean> {
+  return followRevocation(folder, async ({ createdBeforeMs, kept: ids, keptLinks = [] }) => {
+    await kept((done) => links.revokeInvitations(createdBeforeMs, keptLinks, ({ ok }) => done(ok)));
     const tokens = access.tokens().filter(({ id, createdAtMs }) => createdAtMs <= createdBeforeMs && !ids.includes(id));
     // `not-found` counts as success, because gossip may have brought another node's revocation of the same token
     // meanwhile.

@@ -143,16 +143,18 @@ export class Registers<T> {
     key: Key,
     bytes: Uint8Array | undefined,
     contentType: string,
-    options: ConsistentPutOptions & ConsistentPatchOptions & Pick<RawPutOptions, "patch" | "keepsValue" | "isNextStep">,
+    options: ConsistentPutOptions &
+      ConsistentPatchOptions &
+      Pick<RawPutOptions, "patch" | "keepsValue" | "isNextStep" | "purge">,
     deadline: Deadline,
   ): Promise<WriteResult> {
-    const { signal, explain, idempotencyKey, ifAbsent, ttl, expires, patch, keepsValue, isNextStep } = options;
+    const { signal, explain, idempotencyKey, ifAbsent, ttl, expires, purge, patch, keepsValue, isNextStep } = options;
     const needsValue = options.ifExists === true && (options.ifVersion ?? "*") === "*";
     const ifVersion = needsValue ? "*" : options.ifVersion;
     if (ifVersion !== undefined && ifAbsent === true)
       throw new ValidationError("bad-parameter", "ifVersion and ifAbsent cannot be combined: pass only one");
     return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
-      const each = { signal, explain, idempotencyKey, ifAbsent, ttl, expires, timeout: deadline.left("write") };
+      const each = { signal, explain, idempotencyKey, ifAbsent, ttl, expires, purge, timeout: deadline.left("write") };
       const writing = writingOf(each, this.options, contentType, { ifVersion, patch, keepsValue, isNextStep });
       const { name, transport } = this;
       const sent =

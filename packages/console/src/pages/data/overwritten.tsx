@@ -1,6 +1,6 @@
 /** The discarded candidates or overwritten values of a key that are still kept: to view, and to restore. */
 import { useState } from "preact/hooks";
-import { get, keyPath } from "../../data/api.js";
+import { ApiError, get, keyPath } from "../../data/api.js";
 import { idOf } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Content } from "../../parts/content.js";
@@ -27,7 +27,9 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
   );
   const [error, setError] = useState<Error>();
   const versions = history.value?.versions ?? [];
-  if (versions.length === 0) return history.error === undefined ? null : <Trouble error={history.error} />;
+  // A token that may only read gets no history, which is no trouble.
+  if (versions.length === 0)
+    return history.error === undefined || isForbidden(history.error) ? null : <Trouble error={history.error} />;
   const restore = async (version: Version): Promise<void> => {
     setError(undefined);
     try {
@@ -81,6 +83,10 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
       </ul>
     </section>
   );
+}
+
+function isForbidden(error: Error): boolean {
+  return error instanceof ApiError && error.problem.status === 403;
 }
 
 function previewOf({ value, encoding, contentType, bytes: size, discarded }: PastVersion): string {

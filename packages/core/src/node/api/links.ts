@@ -114,6 +114,11 @@ export interface LinkApi {
    * a function to which the socket must be passed once it is open.
    */
   admit(token: string): ((socket: LinkSocket) => LinkListener) | undefined;
+  /**
+   * After a restore, revokes the tokens of the invitations from before `untilMs`, except those of the links in `kept`.
+   * The links stay, so that repeating an invitation continues them.
+   */
+  revokeInvitations(untilMs: number, kept: readonly string[], reply: Reply<true>): void;
   /** Lists the links, sorted by name, from what this node knows. No other member is asked. */
   list(): LinkView[];
   /** The cluster's time, with which `syncedAtMs` can be compared. */

@@ -28,6 +28,7 @@ import { Pace } from "./pace.js";
 import { Phases, type PhasesOptions } from "./phases.js";
 import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
+import { RecentPurges } from "./recent-purges.js";
 import { Stalls } from "./stalls.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
@@ -75,6 +76,7 @@ export class Registers implements RegisterAccess {
   intents!: Intents;
   outboxes!: Outboxes;
   readonly answers: Answers;
+  readonly purges: RecentPurges;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
   readonly #parts: PendingOperationParts;
@@ -87,6 +89,7 @@ export class Registers implements RegisterAccess {
     const stalls = new Stalls(clock, settings.gossipIntervalMs);
     const pace = new Pace(clock, stalls);
     this.answers = new Answers(options);
+    this.purges = new RecentPurges(this, options.environment);
     const acceptor = new Acceptor({ ...options, proposers, answers: this.answers });
     const owners = new Owners({ ...options, acceptor, proposers, pace });
     const terms = new Terms({ ...options, proposers, owners, pace, stats });

@@ -6,19 +6,21 @@
 import { hashOfToken, hexOf } from "../../access/token.js";
 import { advice } from "../../base/advice.js";
 import { ok } from "../../base/failure.js";
+import { stampMs, type Stamp } from "../../base/hlc.js";
 import { plainText } from "../../base/plain-text.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
-import { isCalling, type SiteLink } from "../../links/link.js";
+import { isCalling, isRevoked, type SiteLink } from "../../links/link.js";
 import { EMPTY_GREETING, restoredHalt, type Greeting, type Halt } from "../../links/pairing.js";
 import { isAbandoned } from "../../links/rivals.js";
 import { openToken, sealToken } from "../../links/sealed-token.js";
 import type { LinkDialer, LinkListener, LinkSocket, LinkTarget, LinkTargetCheck } from "../../ports/link-transport.js";
 import { clusterIdText } from "../api/identity.js";
 import type { LinkApi, LinkView } from "../api/links.js";
+import type { Reply } from "../api/api.js";
 import type { Jobs } from "../jobs.js";
 import { Channel, FLOOD } from "./channel.js";
 import { Exchange, type ExchangeOptions, type Unsent } from "./exchange.js";
@@ -147,6 +149,18 @@ export class Links implements LinkApi {
    */
   tokenOf({ terms }: SiteLink): string | undefined {
     return openToken(this.#options.environment.primitives, this.#key, terms.secret);
+  }
+
+  revokeInvitations(untilMs: number, kept: readonly string[], reply: Reply<true>): void {
+    const { linkFacts } = this.#options;
+    const link = linkFacts
+      .all()
+      .filter((each) => !isCalling(each) && !isRevoked(each) && !kept.includes(each.terms.name))
+      .find(({ terms }) => stampMs(terms.tokenAt as Stamp) <= untilMs);
+    if (link === undefined) return reply(ok(true));
+    linkFacts.publish(link.id, "terms", { ...link.terms, secret: "" }, (published) =>
+      published.ok ? this.revokeInvitations(untilMs, kept, reply) : reply(published),
+    );
   }
 
   admit(token: string): ((socket: LinkSocket) => LinkListener) | undefined {

@@ -8,7 +8,7 @@ import { stampMs, type Stamp } from "../../base/hlc.js";
 import { parseLike, unlessMalformed } from "../../base/json-shape.js";
 import { limits } from "../../base/limits.js";
 import { operands } from "../../base/shell.js";
-import { COPY_ANEW, isCalling, type SiteLink } from "../../links/link.js";
+import { COPY_ANEW, isCalling, isRevoked, type SiteLink } from "../../links/link.js";
 import type { Narrowing } from "../../links/narrowing.js";
 import { restoredHalt, type Halt } from "../../links/pairing.js";
 import { plainText } from "../../base/plain-text.js";
@@ -125,7 +125,8 @@ export class LinkReports {
     const restored = restoredHalt(link, clusterIdText(identity.clusterId));
     const { state, reason } = restored ?? holder ?? haltOf(link, current[0]);
     const remedy = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
-    return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + remedy };
+    const revoked = isRevoked(link) ? `. ${revokedText(name)}` : "";
+    return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + remedy + revoked };
   }
 
   /**
@@ -208,6 +209,10 @@ function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state"
     return isConnected(last) ? { state: "offline", reason: `${last.via} held the connection, and is down` } : last;
   const [state, when] = link.pairing === undefined ? (["waiting", "yet"] as const) : (["offline", "again"] as const);
   return { state, reason: isCalling(link) ? "connecting" : `the other site has not called ${when}` };
+}
+
+function revokedText(name: string): string {
+  return `The restore has revoked the link's token, so repeat the invitation of ${name} here, and give the other site the new token`;
 }
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {

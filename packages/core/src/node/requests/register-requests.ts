@@ -16,6 +16,7 @@ import { DRAWN_BY_NODE, type OperationName } from "../../consensus/receipts.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../consensus/register.js";
 import { asKeyState } from "../../consensus/shown.js";
 import { CHECK_PATCH } from "../../merging/write/patching.js";
+import { purgeScopeOf } from "../../versions/operation.js";
 import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
 import type { Reply, BucketConfig } from "../api/api.js";
 import type { Request } from "../api/request.js";
@@ -79,11 +80,17 @@ export class RegisterRequests {
         reply(ok(this.#done(request, plan, expiryInResult(outcome.value.result) ?? expiry.value, outcome.value)));
       else {
         this.#patchedValue(request, outcome.value, (value) =>
-          reply(value.length > 0 ? ok(this.#done(request, plan, expiry.value, outcome.value, value)) : VALUE_FORGOTTEN),
+          reply(value ? ok(this.#done(request, plan, expiry.value, outcome.value, value)) : VALUE_FORGOTTEN),
         );
       }
       this.#lines.written(request.key.hash, (got) => isMadeFrom(plan, got));
     };
+    const purge = plan.value === undefined ? purgeScopeOf(tag) : undefined;
+    if (purge !== undefined) {
+      return this.node.registers.purges.mark(request.key.id, purge, request.deadlineAtMs, (marked) =>
+        marked.ok ? runPastIntents(this.node.registers, pending, end) : reply(marked),
+      );
+    }
     if (typeof change === "string") return runPastIntents(this.node.registers, pending, end);
     // The patch is validated here, so that an invalid one costs the proposer no round.
     const { patch } = change;
@@ -102,14 +109,19 @@ export class RegisterRequests {
   }
 
   /**
-   * Finds the value that a patch has produced, for its response. It is empty if a retry comes so late that the value is
-   * no longer known. The key's current value would not do: two callers that increment a counter could then get the same
-   * number.
+   * Finds the value that a patch has produced, for its response. It is undefined if a retry comes so late that the value
+   * is no longer known, or may have been purged. The key's current value would not do: two callers that increment a
+   * counter could then get the same number.
    */
-  #patchedValue({ key }: Request, done: Done, then: (value: Uint8Array) => void): void {
-    const known = done.result.length > 0 ? done.result : ownValueOf(done)?.bytes;
-    if (known === undefined) this.node.registers.answers.recall(key, done.ballot, then);
-    else then(known);
+  #patchedValue({ key, deadlineAtMs }: Request, done: Done, then: (value: Uint8Array | undefined) => void): void {
+    const own = ownValueOf(done);
+    if (own !== undefined) return then(own.bytes);
+    const { purges, answers } = this.node.registers;
+    purges.mayHaveErased(key.id, done.ballot, deadlineAtMs, (erased) => {
+      if (!erased.ok || erased.value) then(undefined);
+      else if (done.result.length > 0) then(done.result);
+      else answers.recall(key, done.ballot, (result) => then(result.length > 0 ? result : undefined));
+    });
   }
 
   /** When the written value expires, in milliseconds since the epoch; undefined for never. */

@@ -56,7 +56,7 @@ export function restoredTokens(
   for (const { terms, removed } of links.values()) {
     // Only the site that issued the invitation accepts a token. Its link has no address (`to`), because the other site
     // connects to it.
-    if (terms?.to !== "" || removed !== undefined) continue;
+    if (terms?.to !== "" || terms.secret === "" || removed !== undefined) continue;
     tokens.push({ name: terms.name, kind: "link", revoke: `kvorum link remove ${operands(terms.name)}` });
   }
   return tokens.sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -10,7 +10,7 @@ import { limits } from "../../base/limits.js";
 import { consistentCommand, isTableBucket, notOrderedText, SYSTEM_BUCKET, writerProblem } from "../../base/names.js";
 import { isWrite, operationFailure, transactionRefusal, valueBytesOf } from "../../base/transaction.js";
 import type { Operation, OperationResult } from "../../base/transaction.js";
-import type { VersionTexts } from "../../consensus/ballot.js";
+import { NO_BALLOT, type VersionTexts } from "../../consensus/ballot.js";
 import { onlyVersion, type Condition } from "../../consensus/conditions.js";
 import { droppingAll } from "../../consensus/transactions/key-functions.js";
 import { CLAIM_OPERATION, decodeFound } from "../../consensus/transactions/operation-function.js";
@@ -35,13 +35,15 @@ import { MetIntents } from "./met-intents.js";
 import { recordNameBeside, recordNameOf } from "./record-name.js";
 import { Records } from "./records.js";
 import { readSnapshot, SNAPSHOTS_MAX, type Findings } from "./snapshot.js";
+import type { RecentPurges } from "../consensus/recent-purges.js";
+import { eachOf } from "./each-of.js";
 import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
 import { checkEdit, checkPut } from "../plans/demands.js";
 import type { Written } from "../../merging/write/value-check.js";
 
 export interface TransactionsOptions {
   readonly environment: Environment;
-  readonly registers: RegisterAccess & { readonly versions: VersionTexts };
+  readonly registers: RegisterAccess & { readonly versions: VersionTexts; readonly purges: RecentPurges };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable" | "seemsAlive">;
   readonly buckets: Pick<
     Buckets,
@@ -66,6 +68,11 @@ const AWAY_RECORD_MS = 250;
 const TOO_MUCH_READ = fail(
   "too-large",
   `the values that the transaction reads are more than ${limits.transactionBytesMax} bytes; nothing was written`,
+);
+const PURGED_SINCE = fail(
+  "outcome-unknown",
+  "the transaction has committed, but a value that it read may have been purged since, so its response is not repeated",
+  "unknown",
 );
 
 export class Transactions {
@@ -245,6 +252,7 @@ export class Transactions {
      * ask for it, so this variable is its only copy.
      */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
+    let isRepeat = true;
     const name = isNamed
       ? recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction")
       : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id);
@@ -272,6 +280,7 @@ export class Transactions {
       obstacle: () => (steps.some(({ id }) => buckets.isDeletedSince(id, heard)) ? BUCKET_DELETED.failure : undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "exists",
       answerOf: (outcomes) => {
+        isRepeat = false;
         own = this.#answerOf(
           outcomes.map((each) => each && (each.ok ? decodeFound(primitives.text, each.value) : "failed")),
         );
@@ -288,8 +297,33 @@ export class Transactions {
         this.intents.records.release(reserved, isCommitted(answer) ? steps.map(({ id }) => id) : []);
         this.intents.lines.release(reserved);
       }
-      reply(answer);
+      if (isRepeat && answer.ok) this.#unlessPurged(steps, answer.value, deadlineAtMs, reply);
+      else reply(answer);
     }).begin();
+  }
+
+  /** Gives a retry the stored response of its first attempt, unless that has a value which was purged since. */
+  #unlessPurged(
+    steps: readonly KeyStep<KeyOperation>[],
+    stored: Transacted,
+    deadlineAtMs: number,
+    reply: Reply<Transacted>,
+  ): void {
+    const { purges, versions } = this.#options.registers;
+    let outcome: Outcome<Transacted> = ok(stored);
+    eachOf(
+      stored.results,
+      ({ value, version = "" }, at, ended) => {
+        if (value === undefined) return ended(true);
+        const { id } = steps[at] as KeyStep<KeyOperation>;
+        purges.mayHaveErased(id, versions.parse(version) ?? NO_BALLOT, deadlineAtMs, (erased) => {
+          if (!erased.ok) outcome = { ok: false, failure: { ...erased.failure, effect: "unknown" } };
+          else if (erased.value) outcome = PURGED_SINCE;
+          ended(outcome.ok);
+        });
+      },
+      () => reply(outcome),
+    );
   }
 
   #isOnlyRecordAway(name: Uint8Array, steps: readonly KeyStep<KeyOperation>[]): boolean {

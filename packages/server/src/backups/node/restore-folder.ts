@@ -146,7 +146,7 @@ async function makeFolder(
     } finally {
       await closed(storage);
     }
-    if (newCluster !== undefined) await orderRevocation(target, []);
+    if (newCluster !== undefined) await orderRevocation(target, { kept: [] });
     isDone = true;
     return { ...restored, data: target, mode: newCluster === undefined ? "member" : "new-cluster" };
   } finally {

@@ -1,6 +1,6 @@
 /**
  * Lists the tokens in restored data directories, and has the restored cluster revoke them, because they may have been
- * revoked since the backup. Those that the operator has named, and those of links, stay valid (I1175).
+ * revoked since the backup. Only those that the operator has named stay valid (I1175).
  */
 import { join } from "node:path";
 import { restoredTokens, type RestoredToken } from "@kvorum/core";
@@ -22,8 +22,7 @@ export interface TokenFate extends RestoredToken {
 /**
  * Decides which of the backup's tokens the restored cluster revokes, and lists them all on stderr, also with `--json`.
  * The backup cannot know which tokens were revoked after it was taken, so all are revoked but those in `keep`, which
- * has the names or ids from `--keep-tokens`, or `all`. A link's token stays valid too: it is revoked by removing the
- * link, which is left to the operator. A member that is restored into its running cluster starts empty, and so brings
+ * has the names or ids from `--keep-tokens`, or `all`. A member that is restored into its running cluster starts empty, and so brings
  * no tokens back.
  */
 export async function settleTokens(
@@ -32,18 +31,15 @@ export async function settleTokens(
   keep: readonly string[] = [],
 ): Promise<TokenFate[]> {
   const isNamed = ({ name, id = "" }: RestoredToken): boolean => [name, id, "all"].some((each) => keep.includes(each));
-  const tokens = (await tokensIn(cli, restored)).map((token) => ({
-    ...token,
-    kept: token.kind === "link" || isNamed(token),
-  }));
+  const tokens = (await tokensIn(cli, restored)).map((token) => ({ ...token, kept: isNamed(token) }));
   const kept = tokens.filter((token) => token.kept);
   const revoked = tokens.filter((token) => !token.kept);
   for (const { data, mode } of restored)
     if (mode === "new-cluster")
-      await orderRevocation(
-        data,
-        kept.flatMap(({ id }) => id ?? []),
-      );
+      await orderRevocation(data, {
+        kept: kept.flatMap(({ id }) => id ?? []),
+        keptLinks: kept.flatMap(({ kind, name }) => (kind === "link" ? name : [])),
+      });
   for (const each of keep) {
     if (each !== "all" && !tokens.some(({ name, id }) => each === name || each === id))
       cli.say(printable(`warning: --keep-tokens names ${each}, which is no token of this backup`));

@@ -16,7 +16,7 @@ export async function setUpTokens(
   { folder, primitives }: Adapters,
   { node, access }: Core,
 ): Promise<void> {
-  const isRestored = await revokeRestored(access, folder.path, log);
+  const isRestored = await revokeRestored(access, node.links, folder.path, log);
   // A cluster that requires tokens keeps requiring them, also when a node is started without --auth. So such a node too
   // must create an administrator's token if a restore has revoked it, or the operator has lost it.
   if (config.auth || ((config.newAdminToken || isRestored) && access.isRequired)) {

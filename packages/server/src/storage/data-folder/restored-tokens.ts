@@ -1,7 +1,7 @@
 /**
  * The file by which a restore tells the node's first start to revoke the access tokens in the backup. A backup cannot
- * know which of them were revoked after it was taken. So all are revoked, except the tokens of links and those that the
- * operator has named (I1175).
+ * know which of them were revoked after it was taken. So all are revoked, also the invitations of links, except
+ * those that the operator has named (I1175).
  */
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
@@ -18,10 +18,12 @@ export interface TokenRevocation {
   readonly createdBeforeMs: number;
   /** The IDs of the tokens that stay valid. */
   readonly kept: readonly string[];
+  /** The names of the links whose invitations stay valid. Absent in the files of release 0.7. */
+  readonly keptLinks?: readonly string[];
 }
 
-export function orderRevocation(folder: string, kept: readonly string[]): Promise<void> {
-  return writeSecret(folder, FILE, JSON.stringify({ createdBeforeMs: Date.now(), kept } satisfies TokenRevocation));
+export function orderRevocation(folder: string, kept: Omit<TokenRevocation, "createdBeforeMs">): Promise<void> {
+  return writeSecret(folder, FILE, JSON.stringify({ createdBeforeMs: Date.now(), ...kept } satisfies TokenRevocation));
 }
 
 /**

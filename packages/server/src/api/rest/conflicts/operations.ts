@@ -38,7 +38,8 @@ export const conflictOperations: readonly HttpOperation[] = [
   {
     method: "GET",
     path: "/v1/kv/:bucket/:key/history",
-    needs: "read",
+    // The history has values that were removed, which a caller who may only read must not see.
+    needs: ["read", "write"],
     metric: "conflicts",
     handle: history.show,
     operationId: "getHistory",

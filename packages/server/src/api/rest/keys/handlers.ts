@@ -1,5 +1,5 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
-import { documentBytesMax, isRegister, NO_VERSIONS, patchTypes, shownNames } from "@kvorum/core";
+import { documentBytesMax, isRegister, NO_VERSIONS, patchTypes, purgeOfCollectionText, shownNames } from "@kvorum/core";
 import type { Got, KeyNames, PutDone } from "@kvorum/core";
 import { guessedType } from "../../../values/content-type.js";
 import { readBody } from "../../../network/http/body.js";
@@ -117,6 +117,8 @@ function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written,
 export function remove(exchange: Exchange, target: Target): void {
   refuseExpiry(exchange.request.headers);
   const write = writeOf(exchange, target);
+  if (write.quorum.purge === "key" && write.names.sort !== undefined && !target.query.has("sort"))
+    throw new ProblemError("bad-parameter", purgeOfCollectionText(write.bucket));
   if (write.quorum.purge === "prefix") exchange.needs("write", write.bucket, PATH, { prefix: write.names.key });
   submit(exchange, write, { value: undefined, contentType: "" });
 }

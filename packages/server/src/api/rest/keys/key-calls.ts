@@ -68,10 +68,9 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
-  // A purge is a delete that also erases the key's history, the replaced values that nodes keep for a while. A strongly
-  // consistent key has no history, so there it is an ordinary delete. Elsewhere a purge gets a random idempotency key
-  // if the client sent none, because the flag that marks a delete as a purge is stored with its idempotency key.
-  const purge = isRegister(id) ? undefined : quorum.purge;
+  // A purge gets a random idempotency key if the client sent none, because the flag that marks a delete as a purge is
+  // stored with its idempotency key.
+  const { purge } = quorum;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
   // For a document's update (`rebase=true`), `document.attempt` may tell the key's owner that this is the first
   // attempt, or that it must ask the other owners about earlier ones. That then takes the place of the client's attempt
