@@ -70,6 +70,8 @@ export class Tokens {
    * stays undefined for a client with a fixed token.
    */
   user: string | undefined;
+  /** Called when the token function has said who is signed in: this client's user, another one, or nobody. */
+  onTaken: () => void = () => {};
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
   #failures = 0;
@@ -160,6 +162,7 @@ export class Tokens {
     this.failure = undefined;
     this.#failures = 0;
     this.#last = this.current || this.#last;
+    this.onTaken();
   }
 
   async #call(): Promise<void> {

@@ -4,7 +4,12 @@
  */
 import type { ReadResult } from "../base/results/read-result.js";
 
+/** Stands for the cluster of changes that another user of the device may have made. No cluster has this ID. */
+export const DISPUTED = "disputed";
+
 export interface EditorDevice {
+  /** Set once the client has turned out to have opened another user's data, which the editor must not show. */
+  readonly closure: Error | undefined;
   /**
    * How many of the editor's changes (calls of `set` or `remove`, counted from the first) the offline store has, so
    * that they would survive a reload.

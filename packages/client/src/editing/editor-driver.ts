@@ -107,11 +107,12 @@ export class EditorDriver<T> {
 
   get error(): Error | undefined {
     const { state, device, following, valueError } = this.draft;
-    return questionOf(state) ?? device?.error ?? this.#saveError ?? following.error ?? valueError;
+    return device?.closure ?? questionOf(state) ?? device?.error ?? this.#saveError ?? following.error ?? valueError;
   }
 
   change(value: T | undefined, isRemoved: boolean): void {
     const { life, footing } = this.draft.state;
+    if (this.draft.device?.closure !== undefined) throw this.draft.device.closure;
     if (life.name !== "open" || footing.name === "loading")
       throw new ValidationError("bad-parameter", `the editor is ${life.name === "open" ? "still loading" : "closed"}`);
     this.draft.apply({ kind: "changed", value, isRemoved });

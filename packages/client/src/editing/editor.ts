@@ -70,7 +70,8 @@ export class Editor<T> {
    * `initial`. Undefined while loading, and for a missing document without that option.
    */
   get value(): T | undefined {
-    return this.#driver.draft.state.value;
+    const { state, device } = this.#driver.draft;
+    return device?.closure ? undefined : state.value;
   }
 
   /**
@@ -78,7 +79,8 @@ export class Editor<T> {
    * its conflicts (`questions`), call the bucket's `decide` with this document's `context`.
    */
   get stored(): Document<T> | undefined {
-    return this.#driver.draft.latest?.stored;
+    const { latest, device } = this.#driver.draft;
+    return device?.closure ? undefined : latest?.stored;
   }
 
   get status(): "loading" | "unsaved" | "saved" {

@@ -10,6 +10,7 @@ import { refuseOtherKind } from "../calls/value-lists.js";
 import { ValidationError, type KvorumError } from "../base/errors.js";
 import { itemKeyOf, shownKey } from "../base/key.js";
 import { Copies } from "./offline/copies.js";
+import type { Device } from "./offline/device.js";
 import { LocalData } from "./offline/local-data.js";
 import type { Adopted } from "./offline/outbox.js";
 import { keyOf } from "./offline/records.js";
@@ -36,6 +37,8 @@ export class ListEditor<T> {
   readonly #list: RowContext<T>;
   readonly #onChange: (() => void) | undefined;
   readonly #unreadable: UnreadableRecords | undefined;
+  readonly #device: Device | undefined;
+  readonly #stopListening: (() => void) | undefined;
   readonly #rows = new Map<string, Row<T>>();
   /** Aborting this ends the list's watch. */
   readonly #stopping = new AbortController();
@@ -60,6 +63,8 @@ export class ListEditor<T> {
     const local = LocalData.of(steps.transport);
     const changed = (): void => this.#changed();
     this.#onChange = onChange;
+    this.#device = local?.device;
+    this.#stopListening = local?.device.onClosure(changed);
     this.#unreadable = local && new UnreadableRecords(local.outbox, changed);
     this.#list = {
       steps,
@@ -80,7 +85,7 @@ export class ListEditor<T> {
   get items(): readonly ListItem<T>[] {
     if (this.#items !== undefined) return this.#items;
     this.#sorted ??= [...this.#rows.values()].sort((a, b) => compareSorts(a.sort, b.sort));
-    const items = this.#sorted.flatMap(({ item }) => item ?? []);
+    const items = this.#device?.closure ? [] : this.#sorted.flatMap(({ item }) => item ?? []);
     const last = this.#lastItems;
     const isSame = items.length === last.length && items.every((item, at) => item === last[at]);
     return (this.#items = this.#lastItems = isSame ? last : items);
@@ -105,6 +110,7 @@ export class ListEditor<T> {
    * reading the collection; and any other error of an item.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
+    if (this.#device?.closure !== undefined) return this.#device.closure;
     const { copies, watching } = this.#list;
     const ofItems = [...this.#rows.values()].flatMap(({ error }) => error ?? []) as KvorumError[];
     const urgent = ofItems.find(({ code }) => code === "outcome-unknown" || code === "storage-failed");
@@ -172,6 +178,7 @@ export class ListEditor<T> {
   /** Stops watching the collection, and closes the editors of the items as `Editor.close` does. */
   close(): Promise<void> {
     this.#stopping.abort();
+    this.#stopListening?.();
     this.#list.copies?.close();
     return (this.#closed ??= allSettled(this.#editors.map((editor) => editor.close())));
   }

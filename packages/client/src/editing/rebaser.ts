@@ -4,6 +4,7 @@ import type { ReadResult } from "../base/results/read-result.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
 import type { Draft } from "./draft.js";
 import type { Base, Latest } from "./editor-bases.js";
+import { DISPUTED } from "./editor-device.js";
 import { unasked } from "./editor-state.js";
 
 type Moved<T> = Omit<Latest<T>, "stored">;
@@ -76,12 +77,13 @@ export class Rebaser<T> {
   /**
    * Whether the stored state that the user's changes start from was read from another cluster than the one that the
    * client has now reached, as a cached state may be. This cluster knows none of that state's versions, so the changes
-   * are not saved until the program calls `saveAgain`.
+   * are not saved until the program calls `saveAgain`. The same holds if another user may have made them.
    */
   isForeign({ branch }: Base): boolean {
     const { following, device, steps } = this.draft;
-    const cluster = following.isConfirmed ? device?.clusterOf(branch.read) : undefined;
-    return cluster !== undefined && cluster !== steps.transport.cluster;
+    const cluster = device?.clusterOf(branch.read);
+    if (cluster === DISPUTED) return true;
+    return following.isConfirmed && cluster !== undefined && cluster !== steps.transport.cluster;
   }
 
   /**

@@ -12,7 +12,7 @@ import { copyWithOrigins } from "../values/codecs/edits/origins.js";
 import { isRepeatable, isUnchanged, namesSave } from "./doubt.js";
 import type { Draft } from "./draft.js";
 import { baseAfter, type Base, type Save } from "./editor-bases.js";
-import type { EditorDevice } from "./editor-device.js";
+import { DISPUTED, type EditorDevice } from "./editor-device.js";
 import { lastPendingOf, pendingOf, type EditorEvent, type Pending } from "./editor-state.js";
 import { missingState } from "./following.js";
 import type { Rebaser } from "./rebaser.js";
@@ -27,6 +27,8 @@ const SILENCE_MAX_MS = 60_000;
 const SAVE_FORGOTTEN = "a save got no response, and it is too late to find out whether it was stored";
 const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving the changes would bring it back";
 const CLUSTER_CHANGED = "the changes were made for another cluster, or before this one was restored";
+const USER_IN_DOUBT =
+  "the changes were made without a connection just before another user signed in on this device, who may have made them";
 
 export class Sender<T> {
   /**
@@ -101,7 +103,9 @@ export class Sender<T> {
     if (!following.isConfirmed || !following.isLive || hasFailed) await following.read();
     if (rebaser.hasNews) await rebaser.look();
     device.checkUser();
-    if (draft.isUnsaved && rebaser.isForeign(draft.base as Base)) throw this.#ask(CLUSTER_CHANGED);
+    const base = draft.base as Base;
+    if (draft.isUnsaved && rebaser.isForeign(base))
+      throw this.#ask(device.clusterOf(base.branch.read) === DISPUTED ? USER_IN_DOUBT : CLUSTER_CHANGED);
   }
 
   async #saveChanges(): Promise<void> {

@@ -435,9 +435,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * @internal Records that the bucket holds Yjs documents. The client's first `delete` without a sort key in that
-   * bucket then gives a warning that points to `deleteDoc`, because a Yjs document consists of several items, and
-   * `delete` removes only one.
+   * @internal Records that the bucket holds Yjs documents. The client then refuses a `delete` without a sort key
+   * in that bucket, because a Yjs document consists of several items, and `delete` would remove only one.
    */
   noteYjsBucket(bucket: string): void {
     this.#transport.state.yjsBuckets.note(bucket);

@@ -19,6 +19,7 @@ import type { Transport } from "../port/transport.js";
 import { onAbort } from "../base/waits/aborts.js";
 import { keptAlive } from "../base/waits/keep-alive.js";
 import { isTimeFaked } from "../base/waits/time.js";
+import { UnconnectedTransport } from "../transports/unconnected.js";
 import { FaultyTransport, type Fault } from "./faults.js";
 import type { FakeParts } from "./memory-node.js";
 
@@ -69,9 +70,12 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
       session.end,
       onAbort(transport.closed, () => void session.close()),
     );
-    const raw = await keptAlive(RawClient.over(session, asked));
+    if (options.offline === undefined)
+      return new FakeKvorum(await keptAlive(RawClient.over(session, asked)), options, this.#parts);
+    // Like the real `connect`, this does not wait for a grant, so that a test can start a page offline.
+    const raw = new RawClient(session);
     await keepOnDevice(raw, options);
-    return new FakeKvorum(raw, options, this.#parts);
+    return new FakeKvorum(new UnconnectedTransport(raw), options, this.#parts);
   }
 
   /**

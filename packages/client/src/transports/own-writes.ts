@@ -76,9 +76,10 @@ export class OwnWritesTransport extends TransportAround {
 
   override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
     if (options.consistent === true) return this.inner.delete(bucket, key, options);
+    const refusal = this.state.yjsBuckets.refusalOfDelete(bucket, key);
+    if (refusal !== undefined) return Promise.reject(refusal);
     const name = nameOf(bucket, key);
     this.#read?.delete(bucket, key);
-    this.state.yjsBuckets.warnOfDelete(bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 

@@ -3,7 +3,7 @@
  * (design/formats/yjs.md).
  */
 import { randomUUID } from "#platform";
-import { includes, spansOf, type Spans } from "./spans.js";
+import { contentSpansOf, includes, overlap, spansOf, type Spans } from "./spans.js";
 import { deletedBy, merged, summaryOf } from "./updates.js";
 
 /**
@@ -127,6 +127,13 @@ export class Entries {
     return (
       whole.length > UPDATES_MAX || weightBytes > Math.max(COMPACTED_WEIGHT_BYTES_MIN, largest?.update?.length ?? 0)
     );
+  }
+
+  /** The complete and valid updates that still have content which some update has deleted. */
+  get withDeletedContent(): Entry[] {
+    const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
+    const deleted = spansOf(merged(whole.map(({ update }) => update as Uint8Array)));
+    return whole.filter(({ update }) => overlap(contentSpansOf(update as Uint8Array), deleted));
   }
 
   /**

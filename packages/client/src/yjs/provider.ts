@@ -5,6 +5,7 @@ import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { pageGuard } from "../base/platform/page-guard.js";
 import { markRaw } from "../base/reactivity.js";
+import { now } from "../base/waits/time.js";
 import { Chore, codeOf, isOverShare, isTemporary } from "./chore.js";
 import { emitSyncOn, Events, type ProviderEvents, type ProviderStatus } from "./events.js";
 import type { Entries, Item } from "./items.js";
@@ -29,19 +30,26 @@ export interface ProviderOptions {
   readonly askBeforeLeaving?: boolean | undefined;
 }
 
-type ChoreName = "follow" | "publish" | "compact";
+type ChoreName = "follow" | "publish" | "compact" | "erase";
 
 /**
  * The timing of each background job, in milliseconds: the least and the most delay before it runs, and the longest
  * pause after a failure. `follow` watches the document, `publish` writes the user's cursor, and `compact` merges the
- * stored updates into one. Each pause after a failure is shortened at random, by up to half.
+ * stored updates into one. `erase` does that too once the user pauses, if they have deleted content. Each pause after a failure is shortened at random, by up to half.
  */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
   publish: [100, 100, 60_000],
   // The delay is random, so that the users of one document seldom compact it at the same time.
   compact: [500, 1_500, 300_000],
+  erase: [1_000, 1_500, 300_000],
 };
+
+/**
+ * How long the user must pause before deleted content is removed from the stored updates. That reads the whole document,
+ * and may write it, so the pause grows with its size.
+ */
+const QUIET_MS = { least: 2_000, most: 30_000, perByte: 0.02 };
 
 /** The browser's window, for its `pagehide` event. Other runtimes, such as Node.js, may lack these methods. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
@@ -88,6 +96,7 @@ export class KvorumProvider implements AsyncDisposable {
   /** The value of the property `saved` that the last `saved` event has reported, so that only changes are emitted. */
   #wasSaved = false;
   #destroyed: Promise<void> | undefined;
+  #writtenAtMs = 0;
 
   /**
    * Starts to load the document, unless the option `connect` is false. If the bucket is empty and not ordered, the
@@ -110,10 +119,12 @@ export class KvorumProvider implements AsyncDisposable {
       isReadOnly: this.#isReadOnly,
       signal: this.#ended.signal,
       onChange: () => this.#onSaverChange(),
-      onWritten: () => {
+      onWritten: (hasDeleted) => {
         // Merge the stored updates into one (compact them) only after a successful write, so that a user who may only
         // read never tries to.
         this.#chores.compact.ask();
+        this.#writtenAtMs = now();
+        if (hasDeleted && doc.gc) this.#chores.erase.ask();
         this.#chores.publish.permitted();
       },
       onFailure: (error, isNew) => this.#failed("save", error, isNew),
@@ -130,6 +141,7 @@ export class KvorumProvider implements AsyncDisposable {
       follow: chore("follow", () => this.#follow()),
       publish: chore("publish", () => this.#publish()),
       compact: chore("compact", () => this.#compact()),
+      erase: chore("erase", () => this.#erase()),
     };
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
@@ -254,7 +266,7 @@ export class KvorumProvider implements AsyncDisposable {
     this.#saver.resume();
     this.doc.off("destroy", this.#onDocDestroyed);
     this.awareness.off("update", this.#onAwareness);
-    const { publish, compact } = this.#chores;
+    const { publish, compact, erase } = this.#chores;
     const leaving = this.synced ? publish.hurry().then(() => this.#presence.withdraw()) : undefined;
     let isOutage = false;
     try {
@@ -263,6 +275,7 @@ export class KvorumProvider implements AsyncDisposable {
       // If a compaction (a merge of the stored updates into one) is scheduled, run it now. Otherwise a document that
       // only short-lived scripts change would never be compacted.
       await compact.hurry();
+      await erase.hurry();
     } catch (error) {
       isOutage = isTemporary(error);
       throw error;
@@ -392,6 +405,13 @@ export class KvorumProvider implements AsyncDisposable {
     // After merging the stored updates into one (a compaction), check again whether that is needed, because concurrent
     // compactions each leave a full copy of the document.
     if (await this.#stored.compact(this.doc.gc, this.#stopped.signal)) this.#chores.compact.ask();
+  }
+
+  async #erase(): Promise<void> {
+    const bytes = this.#saver.entries?.updates.reduce((sum, { length }) => sum + length, 0) ?? 0;
+    const quietMs = Math.min(QUIET_MS.most, QUIET_MS.least + bytes * QUIET_MS.perByte);
+    if (this.#destroyed === undefined && now() - this.#writtenAtMs < quietMs) this.#chores.erase.ask();
+    else await this.#stored.dropDeleted(this.#stopped.signal);
   }
 
   #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {

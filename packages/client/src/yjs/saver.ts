@@ -14,7 +14,7 @@ import { warnOf } from "./events.js";
 import type { Entries, Item } from "./items.js";
 import { Outbox, type Batch } from "./outbox.js";
 import type { StoredDoc } from "./stored-doc.js";
-import { missingIn } from "./updates.js";
+import { deletedBy, missingIn } from "./updates.js";
 import { Waiters } from "./waiters.js";
 
 /**
@@ -42,7 +42,8 @@ interface SaverPlan {
    * saved) may have changed.
    */
   readonly onChange: () => void;
-  readonly onWritten: () => void;
+  /** Called after each write, with whether that has deleted content. */
+  readonly onWritten: (hasDeleted: boolean) => void;
   readonly onFailure: (error: Error, isNew: boolean) => void;
 }
 
@@ -382,7 +383,7 @@ export class Saver {
       outbox.giveUpBatch();
       return this.#advance();
     }
-    this.plan.onWritten();
+    this.plan.onWritten(outbox.written.at(-1)?.changes.some(({ update }) => Boolean(deletedBy(update))) === true);
     this.review();
     this.#advance();
     this.#confirming.ask();

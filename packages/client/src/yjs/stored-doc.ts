@@ -9,6 +9,7 @@ import * as Y from "yjs";
 import { codeOf, isTemporary } from "./chore.js";
 import { Entries, putsOf, startOf, UPDATES, type Entry, type Item } from "./items.js";
 import { PRESENCE } from "./presence.js";
+import { includes, spansOf, type Spans } from "./spans.js";
 import { applyAll, covers, isYjsTooOld, missingIn } from "./updates.js";
 
 /**
@@ -64,7 +65,7 @@ export class StoredDoc {
       })
       .collection(key);
     this.name = `${bucket}/${key}`;
-    // Let the client warn if the program deletes a key of this bucket with `delete` instead of `deleteDoc`. `kv` may be
+    // Let the client refuse to delete a key of this bucket with `delete` instead of `deleteDoc`. `kv` may be
     // a program's own wrapper, which lacks this internal method.
     (kv as Partial<Kvorum<boolean>>).noteYjsBucket?.(bucket);
   }
@@ -156,7 +157,24 @@ export class StoredDoc {
    */
   async compact(gc: boolean, signal: AbortSignal): Promise<boolean> {
     const entries = await this.read(signal);
-    if (!entries.needCompaction) return false;
+    return entries.needCompaction && this.#replace(entries, undefined, gc, signal);
+  }
+
+  /**
+   * Compacts the document if its stored updates have content that was deleted, which any reader could recover (I2903).
+   * The largest update stays if it has none, so that correcting a typo does not write the whole document again.
+   */
+  async dropDeleted(signal: AbortSignal): Promise<void> {
+    const entries = await this.read(signal);
+    const { withDeletedContent } = entries;
+    if (withDeletedContent.length === 0) return;
+    const largest = entries.all.reduce((a, b) => ((b.update?.length ?? 0) > (a.update?.length ?? 0) ? b : a));
+    const base = withDeletedContent.includes(largest) ? undefined : largest.update;
+    await this.#replace(entries, base, true, signal);
+  }
+
+  /** Replaces the updates that were read with one, which leaves out what the update `base` has. */
+  async #replace(entries: Entries, base: Uint8Array | undefined, gc: boolean, signal: AbortSignal): Promise<boolean> {
     const doc = new Y.Doc({ gc });
     const failure = applyAll(doc, entries.updates);
     if (failure !== undefined) throw failure;
@@ -164,7 +182,15 @@ export class StoredDoc {
     // strict quorum, because range queries do not read from fallbacks. If only fallbacks had the result, readers would
     // find nothing once the old updates are deleted.
     const options = { signal, w: "quorum", sloppy: false } as const;
-    const { write, unseen: result } = this.writing(Y.encodeStateAsUpdate(doc), nextGeneration(entries), options);
+    let state = Y.encodeStateAsUpdate(doc, base && Y.encodeStateVectorFromUpdate(base));
+    // Without the base's content, the result may replace only the updates that it includes. Two clients may have chosen
+    // different bases, and must not delete each other's.
+    const spans = base && spansOf(state);
+    const isIncluded = ({ update }: Entry): boolean =>
+      update !== undefined && includes(spans as Spans, spansOf(update));
+    const isWhole = base === undefined || !entries.withDeletedContent.every(isIncluded);
+    if (base !== undefined && isWhole) state = Y.encodeStateAsUpdate(doc);
+    const { write, unseen: result } = this.writing(state, nextGeneration(entries), options);
     await write();
     if (await this.#withdrawIfOutdated(result, entries, doc, signal)) return false;
 
@@ -174,7 +200,7 @@ export class StoredDoc {
       ({ update, isInvalid, items }) =>
         !isInvalid && (update !== undefined || items.get(0)?.value.every((summary) => covers(doc, summary))),
     );
-    await this.#deleteEntries(replaced, signal);
+    await this.#deleteEntries(isWhole ? replaced : replaced.filter(isIncluded), signal);
     return true;
   }
 

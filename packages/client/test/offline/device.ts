@@ -28,7 +28,7 @@ export class MemoryStore implements OfflineStore {
   }
   async keys(prefix: string) {
     this.#check("keys");
-    return this.keysOf(prefix);
+    return this.keysOf(prefix).filter((key) => key.startsWith(prefix));
   }
 
   keysOf(part: string): string[] {

@@ -185,14 +185,10 @@ test("I1503: a compaction that a delete overtakes does not bring the document ba
   expect(await room.stored()).toEqual([]);
 });
 
-test("I1504: deleting a document's key warns once, and names deleteDoc", async () => {
-  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warned.mockRestore());
+test("I1504: deleting a document's key is refused, and names deleteDoc", async () => {
   const [room, ada] = (await roomWith(1)) as [Room, User];
   await ada.kv.bucket("other", { codec: bytes() }).delete(KEY);
   await ada.kv.bucket(BUCKET, { codec: bytes() }).collection(KEY).delete("z");
-  expect(warned).not.toHaveBeenCalled();
-  for (const _ of [1, 2]) await ada.kv.bucket(BUCKET, { codec: bytes() }).delete(KEY);
-  expect(warned.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/texts\/minutes .*deleteDoc/)]);
+  await expect(ada.kv.bucket(BUCKET, { codec: bytes() }).delete(KEY)).rejects.toThrow(/texts\/minutes.*deleteDoc/);
   expect([await room.loaded(), ada.provider.saved, ada.errors]).toEqual(["abc", true, []]);
 });

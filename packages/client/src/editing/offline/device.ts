@@ -9,8 +9,9 @@ import type { ReadResult } from "../../base/results/read-result.js";
 import type { Transport } from "../../port/transport.js";
 import { now } from "../../base/waits/time.js";
 import { type Locks } from "./locks.js";
-import { OWNER_KEY, Records, TRUST_KEYS, type Owner, DATA_KEYS } from "./records.js";
+import { OWNER_KEY, Records, TRUST_KEYS, type Owner, type Unsent, DATA_KEYS } from "./records.js";
 import { ENTRIES, type Entry, type OfflineStore, type OwnStore } from "../../base/offline-store.js";
+import { DISPUTED } from "../editor-device.js";
 import { UserStores } from "./user-stores.js";
 import { SharedStore, type Listener, type StoreEvent } from "./shared-store.js";
 
@@ -44,6 +45,12 @@ export class Device {
    * changes, and which cluster a new document is meant for.
    */
   owner: Owner = {};
+  /**
+   * Set once a grant has shown that the client has opened another user's data. Its editors then show only this error,
+   * and neither store nor send anything.
+   */
+  closure: KvorumError | undefined;
+  readonly #onClosure = new Set<() => void>();
   readonly #shared: SharedStore;
   readonly #rewrites = new Set<() => void>();
   /**
@@ -85,7 +92,7 @@ export class Device {
     this.#shared = SharedStore.of(option);
     this.#shared.join(this.#hear);
     this.records = new Records(transport.primitives);
-    this.#users = tokens && new UserStores(this.#shared.store, this.records, tokens, transport.closed);
+    this.#users = tokens && new UserStores(this.#shared.store, tokens, this);
   }
 
   /**
@@ -110,7 +117,33 @@ export class Device {
    * argument is the value that the field `generation` had when the editor was opened.
    */
   mayWrite(generation: number): boolean {
-    return generation === this.generation && !this.#isSignedOut;
+    return generation === this.generation && !this.#isSignedOut && this.closure === undefined;
+  }
+
+  closeTo(user: string): void {
+    const why = `this client started without a grant and opened the data of ${JSON.stringify(user)}, but another user is signed in`;
+    this.closure = new KvorumError("unauthorized", `${why}: close it, and connect again`);
+    for (const listener of this.#onClosure) listener();
+  }
+
+  /** Calls `listener` when {@link closure} is set. The returned function ends that. */
+  onClosure(listener: () => void): () => void {
+    this.#onClosure.add(listener);
+    return () => void this.#onClosure.delete(listener);
+  }
+
+  /** The ID to store with changes that are made while the client's user is only assumed (user-stores.ts). */
+  assumption(): Promise<string | undefined> {
+    return this.#call(async () => this.#users?.assumption());
+  }
+
+  /**
+   * The cluster for which these unsent changes were made. If someone else may have made them, it is `DISPUTED`, so that
+   * they wait for `saveAgain` like changes for another cluster.
+   */
+  async clusterFor({ cluster, assumption }: Pick<Unsent, "cluster" | "assumption">): Promise<string | undefined> {
+    const isRefuted = assumption !== undefined && (await this.#call(async () => this.#users?.isRefuted(assumption)));
+    return isRefuted ? DISPUTED : cluster;
   }
 
   /**

@@ -209,8 +209,12 @@ export class Keeper implements RecordEditor {
     const owned = (this.#owned ??= await outbox.create(namesOf(bucket, key), this));
     const { clears } = device;
     const trust = fields.isInDoubt ? "" : await device.trust();
+    const assumption = await device.assumption();
     if (!this.isActive) return;
-    await device.put(owned.key, device.records.ofUnsent({ ...fields, bucket, key, user: this.#user, trust }));
+    await device.put(
+      owned.key,
+      device.records.ofUnsent({ ...fields, bucket, key, user: this.#user, trust, assumption }),
+    );
     owned.trust = trust;
     if (clears === device.clears) this.#kept = changes;
   }

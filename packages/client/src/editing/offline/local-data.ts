@@ -123,10 +123,14 @@ export class LocalData {
 }
 
 export function offlineOf(transport: Transport): Offline {
+  const opened = (): LocalData | undefined => {
+    const local = LocalData.of(transport);
+    return local?.device.closure ? undefined : local;
+  };
   return {
-    unsaved: async () => LocalData.of(transport)?.outbox.count() ?? 0,
+    unsaved: async () => opened()?.outbox.count() ?? 0,
     pending: async () => {
-      const local = LocalData.of(transport);
+      const local = opened();
       return local ? pendingIn(local.outbox) : [];
     },
     discard: async (entry) => {

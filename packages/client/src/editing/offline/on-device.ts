@@ -8,7 +8,7 @@ import { Age } from "../../base/waits/time.js";
 import { copyWithOrigins } from "../../values/codecs/edits/origins.js";
 import type { Draft } from "../draft.js";
 import type { Base } from "../editor-bases.js";
-import type { EditorDevice } from "../editor-device.js";
+import { DISPUTED, type EditorDevice } from "../editor-device.js";
 import { isClosed, NONE, pendingOf, RESTORED, sentOf, unasked, type Sent } from "../editor-state.js";
 import { missingState } from "../following.js";
 import { Copies } from "./copies.js";
@@ -39,6 +39,7 @@ export interface DeviceHost extends Omit<KeptEditor, "isClosed" | "snapshot"> {
 
 export class OnDevice<T> implements EditorDevice {
   readonly #keeper: Keeper;
+  readonly #stopListening: () => void;
   /**
    * The document's cached copy, and its entries of unsent changes that cannot be read. Both are undefined for an item
    * of a list editor (the editor of a whole collection), which manages them for all its items. They are also undefined
@@ -63,12 +64,17 @@ export class OnDevice<T> implements EditorDevice {
       this.#copies = new Copies(local.device, steps.name, itemKeyOf(key).key, host.changed);
       this.#unreadable = new UnreadableRecords(local.outbox, host.changed);
     }
+    this.#stopListening = local.device.onClosure(host.changed);
     const place = { bucket: steps.name, key, copies: attached?.copies ?? this.#copies };
     this.#keeper = new Keeper(local, place, {
       ...host,
       isClosed: () => isClosed(draft.state),
       snapshot: () => this.#snapshot(),
     });
+  }
+
+  get closure(): Error | undefined {
+    return this.local.device.closure;
   }
 
   get kept(): number {
@@ -114,6 +120,7 @@ export class OnDevice<T> implements EditorDevice {
   }
 
   checkUser(): void {
+    if (this.closure !== undefined) throw this.closure;
     const { otherUser } = this.#keeper;
     if (otherUser !== undefined) throw otherUserError(otherUser);
   }
@@ -127,6 +134,7 @@ export class OnDevice<T> implements EditorDevice {
   }
 
   close(): void {
+    this.#stopListening();
     this.#copies?.close();
   }
 
@@ -134,12 +142,14 @@ export class OnDevice<T> implements EditorDevice {
   async #restore(owned: Owned): Promise<void> {
     const { draft } = this;
     const adopted = this.#keeper.adopt(owned, RESTORED.all);
+    const cluster = adopted.assumption === undefined ? adopted.cluster : await this.local.device.clusterFor(adopted);
     const { base, pending, isInDoubt } = adopted;
     const isRemoved = (adopted.edited ?? adopted.input) === undefined;
     draft.apply({ kind: "restored", isRemoved, isInDoubt, sent: sentIn(adopted, isRemoved) });
     for (const { read } of [base.branch, ...base.sides.map(({ branch }) => branch)])
-      this.local.device.restored(read, adopted.cluster);
-    draft.following.restore(base.branch.read);
+      this.local.device.restored(read, cluster);
+    // The stored state itself is not disputed, so `saveAgain` can move the changes onto it.
+    draft.following.restore(cluster === DISPUTED ? base.branch.read.copy() : base.branch.read);
     const value = isRemoved ? undefined : await draft.bases.restored(base, adopted, pending?.save);
     draft.apply({ kind: "moved", base, value });
     if (!draft.isKept) void this.keep();

@@ -106,6 +106,8 @@ export interface Unsent extends Owner, KeptValue {
    * could apply them twice.
    */
   readonly trust: string;
+  /** Set if the changes were made while their user was only assumed, and names that assumption (user-stores.ts). */
+  readonly assumption?: string | undefined;
 }
 
 /** Thrown for a value in the offline store that is damaged or has an unknown format. */
@@ -182,7 +184,7 @@ export class Records {
         const edit = { action, bytes, contentType: JSON_TYPE, only, ...before };
         return { save: { edit, from, side: sides[each.side], shown }, idempotencyKey, sentAtMs, isAll };
       };
-      const { bucket, key, cluster, user, isDeleting, trust, refusal } = stored;
+      const { bucket, key, cluster, user, isDeleting, trust, refusal, assumption } = stored;
       const pending = stored.pending && pendingOf(stored.pending);
       return {
         bucket,
@@ -196,6 +198,7 @@ export class Records {
         edited: at(stored.edited),
         input: at(stored.input),
         trust,
+        assumption,
       };
     });
   }
@@ -270,7 +273,7 @@ function storedBranch({ bytes, context, read, alone, earlier }: Branch, blobs: B
 }
 
 function storedUnsent(unsent: Unsent, blobs: Blobs) {
-  const { bucket, key, cluster, user, base, pending, isDeleting, edited, input, trust, refusal } = unsent;
+  const { bucket, key, cluster, user, base, pending, isDeleting, edited, input, trust, refusal, assumption } = unsent;
   const sides = base.sides.map(({ path, steps, branch }) => ({
     path,
     steps: printJson(steps as Json),
@@ -303,5 +306,6 @@ function storedUnsent(unsent: Unsent, blobs: Blobs) {
     input: blobs.of(input),
     bucket,
     refusal,
+    assumption,
   };
 }
