@@ -1,17 +1,18 @@
 // tier: more
 /** A document of release 0.6.0 stops showing its earlier values at the upgrade, without a write (I1775). */
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "@kvorum/client";
 import { RawClient } from "@kvorum/client/internal";
 import { expect, it } from "vitest";
 import { useCluster } from "../support/cluster.js";
-import { ENVELOPE, jsonOf, type Envelope } from "../support/http.js";
 import { clientOf, upgradeAllAtOnce, useRelease } from "./releases.js";
 
 const release = useRelease("0.6.0");
 const cluster = useCluster({ count: 1, flags: ["--replicas", "1"], program: release.program });
 
 it("a removed diagnosis and a replaced salary are gone, and the next save still merges", async () => {
-  const { peer, http } = cluster().node(0);
+  const { peer, options } = cluster().node(0);
   const old = await (await clientOf(release)).connect([peer], { timeout: 60_000 });
   const before = old.documents<Record<string, unknown>>("people");
   await before.put("ada", { name: "Ada", diagnosis: "influenza", salary: "41k", tags: ["ill", "a"] });
@@ -23,8 +24,9 @@ it("a removed diagnosis and a replaced salary are gone, and the next save still 
     await client.close();
     return Buffer.concat(versions.flatMap(({ changes }) => changes ?? [])).toString("latin1");
   };
-  const { siblings } = jsonOf<Envelope>(await http.get("/v1/kv/people/ada", { accept: ENVELOPE }));
-  expect(Buffer.from(siblings[0]?.changes ?? "", "base64").toString("latin1")).toMatch(/diagnosis.*influenza/s);
+  // The log has the first version, and then the second, whose change record repeats what it has removed.
+  const log = globSync(join(options.data, "log/*")).map((file) => readFileSync(file, "latin1"));
+  expect(log.join("")).toMatch(/"hidden".*diagnosis.*influenza/s);
   await old.close();
 
   await upgradeAllAtOnce(cluster());

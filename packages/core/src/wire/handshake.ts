@@ -10,7 +10,7 @@ import { MalformedError } from "../base/bytes.js";
 import { NO_CLUSTER, type Frame } from "./frame.js";
 import type { Hello, Proof } from "./messages.js";
 import { refusalKindOf, refusalWords, UNPROVEN, type RefusalKind } from "./refusal.js";
-import { OLDEST_PROTOCOL, PROTOCOL_VERSION } from "./protocol.js";
+import { COMMON_PROTOCOL, OLDEST_PROTOCOL, PROTOCOL_VERSION } from "./protocol.js";
 
 /**
  * What the transport must do with a frame that it has received.
@@ -158,13 +158,13 @@ export class Handshake {
   }
 
   /**
-   * A joining node of too old a release gets an answer in its own version. Otherwise it would retry for ever instead
+   * A joining node of too old a release gets an answer that every release reads. Otherwise it would retry for ever instead
    * of asking to join, and being told its upgrade step.
    */
   #answerTo(hello: Hello): Hello {
     const own = this.host.hello(hello);
     const { role, protocol = PROTOCOL_VERSION } = hello;
-    return role === "joiner" && protocol < OLDEST_PROTOCOL ? { ...own, protocol } : own;
+    return role === "joiner" && protocol < OLDEST_PROTOCOL ? { ...own, protocol: COMMON_PROTOCOL } : own;
   }
 
   #judge(hello: Hello): Verdict {
