@@ -2,12 +2,12 @@
  * Makes the change record for a put when the node no longer has the versions that the writer had read. Without them,
  * the node cannot tell what the put has changed.
  *
- * For most paths, a merge still finds the value that the writer read among the earlier values in the other versions'
- * records. But an entry keeps only two earlier values, so that fails for a path that others have changed three times:
+ * Records keep no earlier values (decision 111), so a merge cannot find the value that the writer read either. Each path
+ * that others have changed since, and at which the put has another value than theirs, is then in doubt:
  *
  * ```
  * read, and forgotten   { "phone": 1, "city": "Rome" }
- * since then            { "phone": 1, "city": "Oslo" }     after Paris and Bern
+ * since then            { "phone": 1, "city": "Oslo" }
  * the put               { "phone": 2, "city": "Rome" }
  * ```
  *
