@@ -1,7 +1,7 @@
 /** A document that is deleted, or loses items in another way, while providers have it open (I1500 to I1504). */
 import { bytes } from "@kvorum/client";
 import { deleteDoc } from "@kvorum/client/yjs";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import * as Y from "yjs";
 import { StoredDoc } from "../../src/yjs/stored-doc.js";
 import { BUCKET, disconnect, expectText, hold, isUpdate, KEY, keystrokes, OFFLINE, openRoom, until } from "./room.js";

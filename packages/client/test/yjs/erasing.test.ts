@@ -58,7 +58,8 @@ test.each(Array.from({ length: count(4, 100) }, (_, seed) => seed))(
       if (rng.chance(0.7)) await provider.flush();
     }
     await Promise.all(users.map(({ provider }) => provider.destroy()));
-    const [shown, stored] = [await room.loaded(), await bytesIn(room)];
+    const shown = await room.loaded();
+    const stored = await bytesIn(room);
     expect(words.filter((word) => stored.includes(word))).toEqual(words.filter((word) => shown.includes(word)));
   },
 );

@@ -22,6 +22,20 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
 
 const FORBIDDEN = { code: "forbidden" };
 
+test("a user who may only read a key gets no history, which has what was removed", async () => {
+  const statusWith = async (rights: ("read" | "write")[]) => {
+    const grant = await signGrant(users.grantKey, {
+      user: "eve",
+      ttl: 900,
+      allow: [{ bucket: "plain", key: "eve", rights }],
+    });
+    return (await users.send(grant, "GET", "/v1/kv/plain/eve/history")).status;
+  };
+  expect([await statusWith(["read"]), await statusWith(["write"]), await statusWith(["read", "write"])]).toEqual([
+    403, 403, 200,
+  ]);
+});
+
 test("I1028: a grant for one key is enough for documents and their collection", async () => {
   const own = [{ bucket: "ordered", key: "eve", rights: ["read", "write"] }] as const;
   const kv = await clientOf(await signGrant(users.grantKey, { user: "eve", ttl: 900, allow: own }));
