@@ -79,7 +79,7 @@ function explainOnce(check: Check, value: Json, run: Run, found: Findings, path:
   if (isScalar(value)) return check(value, run, undefined, path) || check(value, run, found, path);
   const memory = run.memoryOf<Findings>(check);
   const known = memory.get(value);
-  const findings = known ?? new Findings(run);
+  const findings = known ?? new Findings(run.spend);
   run.spend(MEMORY_STEPS.cost);
   try {
     if (known === undefined) check(value, run, findings, path);

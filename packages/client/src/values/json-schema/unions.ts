@@ -51,7 +51,7 @@ export function unionCheck(at: string, schemas: readonly Subschema[], isExclusiv
     const fits = ({ types }: Alternative): boolean =>
       types?.some((type) => (type === "integer" ? "number" : type) === typeOf(value)) ?? true;
     const alternatives = candidates.filter(fits).map(({ check }) => {
-      const findings = new Findings(run);
+      const findings = new Findings(run.spend);
       check(value, run, findings, path);
       return findings;
     });

@@ -56,7 +56,7 @@ export function judge(text: string, json: string): { violations: readonly Violat
   const steps = budget - run.stepsLeft;
   if (isValid !== false) return { violations: isValid === true ? [] : [TOO_COSTLY], steps };
   run.stepsLeft = budget;
-  const found = new Findings(run);
+  const found = new Findings(run.spend);
   const isComplete = attempt(found) !== undefined;
   return { violations: isComplete ? found.list() : someOf(found), steps: steps + budget - run.stepsLeft };
 }

@@ -1,6 +1,6 @@
 /** Collects the violations that a check finds, each with the path of the invalid or missing part. */
 import type { Violation } from "@kvorum/core/client";
-import type { Run } from "./run.js";
+import type { Spend } from "./automaton.js";
 
 const STEPS_PER_VIOLATION = 16;
 
@@ -14,7 +14,7 @@ export class Findings {
   readonly #entries: (Violation | Findings)[] = [];
   readonly #alternatives: Findings[] = [];
 
-  constructor(private readonly run: Run) {}
+  constructor(private readonly spend: Spend) {}
 
   /**
    * Adds a violation, and returns false, as the check must. No `message` quotes the invalid value. `kind` and `excess`
@@ -46,7 +46,7 @@ export class Findings {
 
   #push(violation: Violation): false {
     this.#entries.push(violation);
-    this.run.spend(STEPS_PER_VIOLATION);
+    this.spend(STEPS_PER_VIOLATION);
     return false;
   }
 
