@@ -44,7 +44,8 @@ async function sharedDevice() {
 
 async function expectHeldBack({ open, stored }) {
   const ada = await open("ada");
-  await expect.poll(() => ada.diary.error?.message, PATIENT).toMatch(/another user signed in/);
+  await expect.poll(() => ada.diary.error ?? (ada.diary.status === "saved" || undefined), PATIENT).toBeDefined();
+  expect(ada.diary.error?.message).toMatch(/another user signed in/);
   expect([ada.diary.value, ada.diary.error.code, await stored()]).toEqual([
     { text: "typed" },
     "outcome-unknown",
