@@ -11,8 +11,8 @@ const HOME = /^(~|\$HOME|\$\{HOME\})(?=\/|$)/;
  * `--data=~/x`. A path that exists exactly as it is written is not changed, because an earlier release, which expanded
  * nothing, may have put data there.
  */
-export function typedPath(path: string, home = homedir()): string {
-  const meant = path.trim().replace(HOME, () => home);
+export function typedPath(path: string, home?: string): string {
+  const meant = path.trim().replace(HOME, () => home ?? homedir());
   return meant === path || existsSync(path) ? path : meant;
 }
 
