@@ -1,4 +1,4 @@
-/** Version 6 of Keyv, which `npm ci` does not install: it asks for a newer Node.js than Kvorum does. */
+/** Version 6 of Keyv, which is installed apart, because the adapter is tested with version 5 too. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { TestContext } from "vitest";

@@ -37,6 +37,7 @@ export class Tunnel {
   }
 
   static async through(proxy: URL, ca: string | undefined): Promise<Tunnel> {
+    // The option `proxyEnv` of Node.js's own agents opens no tunnel to an `http:` target, which a WebSocket needs.
     const { HttpsProxyAgent } = await import("https-proxy-agent");
     const closing = new AbortController();
     const agent = new HttpsProxyAgent(proxy, { ...CONNECT_OPTIONS, ...trustFor(proxy, ca), signal: closing.signal });
