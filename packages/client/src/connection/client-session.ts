@@ -128,7 +128,7 @@ export class ClientSession implements Channel, Dispatcher {
   readonly #stopListening: readonly (() => void)[];
   readonly #timeoutMs: number | undefined;
   readonly #ringMaxAgeMs: number;
-  readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
+  readonly #keepAlive = new KeepAlive(() => this.#unsettled > 0);
   readonly #writes = new OverlappingWrites();
   #ringAskedMs = 0;
   #askingRing = false;
@@ -138,6 +138,8 @@ export class ClientSession implements Channel, Dispatcher {
    * deadlines are checked every `SWEEP_INTERVAL_MS`.
    */
   #calls = 0;
+  /** The number of all pending calls. A call may wait without being at any connection, as after it has lost one. */
+  #unsettled = 0;
   #nextSweep: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
   readonly #end = new AbortController();
 
@@ -297,6 +299,7 @@ export class ClientSession implements Channel, Dispatcher {
 
   begun(call: Call<unknown>): boolean {
     const { writtenKey } = call.asked.question;
+    this.#unsettled++;
     if (!call.isWatch) this.#calls++;
     return writtenKey === undefined || this.#writes.begin(writtenKey, call);
   }
@@ -307,6 +310,7 @@ export class ClientSession implements Channel, Dispatcher {
 
   ended(call: Call<unknown>): void {
     const { writtenKey } = call.asked.question;
+    this.#unsettled--;
     if (!call.isWatch) this.#calls--;
     if (writtenKey !== undefined) this.#writes.end(writtenKey, call);
   }

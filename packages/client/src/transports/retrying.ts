@@ -233,10 +233,17 @@ export class RetryingTransport extends TransportAround {
         call.window.leave(sinceMs, false, options.bulk);
         return value;
       },
-      (error: unknown) =>
-        this.#runAgain(options, call, run, error).finally(() =>
-          call.window.leave(sinceMs, isTemporary(error), options.bulk),
-        ),
+      async (error: unknown) => {
+        let wasServed = true;
+        try {
+          return await this.#runAgain(options, call, run, error);
+        } catch (last) {
+          wasServed = !isTemporary(last);
+          throw last;
+        } finally {
+          call.window.leave(sinceMs, isTemporary(error), options.bulk, wasServed);
+        }
+      },
     );
   }
 

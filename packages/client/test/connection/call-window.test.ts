@@ -156,6 +156,24 @@ test("I2501: a burst is not shed, though its queue stands for seconds and other 
   expect(await countWithin(5_000, calls)).toBe(calls.length);
 });
 
+test.each([true, false])(
+  "I2501: a burst is not shed if its attempts time out (retries succeed: %s)",
+  async (isServed) => {
+    const window = new CallWindow(64);
+    const step = async (isNextStep: boolean, takesMs: number): Promise<void> => {
+      if (!window.tryEnter(isNextStep)) await window.enter(600_000, ends, isNextStep, { timeoutMs: 5_000 });
+      const sentMs = now();
+      await new Promise((resolve) => setTimeout(resolve, takesMs));
+      window.leave(sentMs, true, undefined, isServed);
+    };
+    // As in a transaction, a read is followed by a commit.
+    const burst = Array.from({ length: 600 }, (_, at) => step(false, 500 + (at % 64) * 10).then(() => step(true, 900)));
+    const ended = Promise.allSettled(burst);
+    await vi.runAllTimersAsync();
+    expect((await ended).filter(({ status }) => status === "rejected")).toHaveLength(0);
+  },
+);
+
 test("I2501: the calls that queue up during an outage are not shed", async () => {
   const cluster = modelCluster();
   cluster.freeAtMs = performance.now() + 3_500;
@@ -189,4 +207,13 @@ test.each([
   expect(window.isFlooded).toBe(isFlooded);
   window.leave(begunMs);
   await Promise.all(waiting);
+});
+
+test("I2501: a client whose burst took long to begin does not take the word of a node for a flood", async () => {
+  const window = new CallWindow(1);
+  const begunMs = now();
+  window.newestCallMs = begunMs + 200;
+  await vi.advanceTimersByTimeAsync(1_000);
+  window.refusedInFlood(begunMs);
+  expect(window.isFlooded).toBe(false);
 });

@@ -1,5 +1,6 @@
 /** A machine that dies closes no connection. Calls whose keys depend on one member must notice its silence in time (I350). */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { KeepAlive } from "../../src/base/waits/keep-alive.js";
 import { RetryingTransport } from "../../src/transports/retrying.js";
 import { FakeClock } from "../fake-clock.js";
 import { bytes, cluster, connected, inboxOf } from "../fake-cluster.js";
@@ -139,4 +140,18 @@ test.each([
   );
   expect(await outcome).toMatchObject({ effect: "unknown", code: expect.stringMatching(/timeout|unreachable/) });
   expect(endMs! - startMs).toBeGreaterThanOrEqual(3_000);
+});
+
+test("I2603: a change of a bucket keeps the process alive while it waits after a lost connection", async () => {
+  const { inbox, raw } = await members(1);
+  const begin = vi.spyOn(KeepAlive.prototype, "begin");
+  onTestFinished(() => begin.mockRestore());
+  raw.setBucketConfig("b", { ttl: 60 }, { timeoutMs: 3_000 }).catch(() => {});
+  const keepAlive = begin.mock.contexts[0] as KeepAlive;
+  (await inbox.take("client-set-bucket")).reply(SEND_AGAIN);
+  const { node } = await inbox.take("client-set-bucket");
+  const member = raw.session.next({ partition: 0, isForProposer: true } as never, [])!;
+  node.cut();
+  await vi.waitUntil(() => member.pending === 0, 60_000);
+  expect(keepAlive.isNeeded()).toBe(true);
 });

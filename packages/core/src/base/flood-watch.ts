@@ -35,6 +35,11 @@ export class FloodWatch {
    * count, because otherwise their timeouts would hide the growth.
    */
   #growth = 0;
+  /**
+   * The requests that have arrived since the last rise. The queue cannot have grown by more, however many have failed.
+   * So a burst is no flood, even if the cluster is so slow that its requests time out.
+   */
+  #arrivals = 0;
   #adjustment = 0;
   #served = 0;
   #sampledAtMs = 0;
@@ -58,6 +63,7 @@ export class FloodWatch {
   arrived(nowMs: number, isFirst: boolean): void {
     if (isFirst) this.#forgetGrowth(nowMs);
     this.#growth++;
+    this.#arrivals++;
   }
 
   /** Call this when a request leaves the queue in order to run. */
@@ -77,6 +83,7 @@ export class FloodWatch {
    */
   adjust(count: number): void {
     this.#growth += count - this.#adjustment;
+    this.#arrivals += Math.max(0, count - Math.max(0, this.#adjustment));
     this.#adjustment = count;
   }
 
@@ -103,6 +110,7 @@ export class FloodWatch {
 
   #forgetGrowth(nowMs: number): void {
     this.#growth = 0;
+    this.#arrivals = 0;
     this.#served = 0;
     this.#rises = 0;
     this.#isGrowing = false;
@@ -113,9 +121,13 @@ export class FloodWatch {
     // A queue that stands still waits for the end of an outage, after which it may well drain in time. But under
     // suspicion, it may stand still only because fewer requests are allowed in flight.
     const isMoving = this.#served > 0 || this.isSuspected(nowMs);
-    const isRise = isMoving && this.#growth >= Math.max(RISE_MIN, this.#served * RISE_SHARE);
-    if (this.#growth < RISE_MIN) this.#suspectedAtMs = -Infinity;
-    if (isRise) this.#growth = 0;
+    const growth = Math.min(this.#growth, this.#arrivals);
+    const isRise = isMoving && growth >= Math.max(RISE_MIN, this.#served * RISE_SHARE);
+    if (growth < RISE_MIN) this.#suspectedAtMs = -Infinity;
+    if (isRise) {
+      this.#growth = 0;
+      this.#arrivals = 0;
+    }
     this.#isGrowing = isRise && ++this.#rises >= RISES;
     if (isRise && this.#rises >= RISES_SUSPECTED) this.#suspectedAtMs = nowMs;
     this.#served = 0;

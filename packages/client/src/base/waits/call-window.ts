@@ -36,6 +36,8 @@ const LATE_MAX_MS = 1_000;
 const BULK_COUNTED_MAX = 8;
 /** Calls that a program makes within this time count as one burst. */
 const BURST_MS = 50;
+/** A program that has made no call for this long does not flood the cluster, however long its burst has taken to begin. */
+const STOPPED_MS = 500;
 
 /**
  * One queued request. The queue is a linked list, because removing the first element of a long array or set takes time
@@ -189,16 +191,16 @@ export class CallWindow {
   }
 
   /**
-   * Frees the slot that a request has held since `sinceMs`, and lets queued requests start. `hasFailed` says that the
-   * request has ended with a temporary error, such as a timeout. Such a request does not count as served when the client
-   * judges whether the cluster keeps up.
+   * Frees the slot that a request has held since `sinceMs`, and lets queued requests start. `hasFailed` says that an
+   * attempt has ended with a temporary error, such as a timeout, and `wasServed` that the request has got its result all
+   * the same. If it has not, it counts as still waiting when the client judges whether the cluster keeps up.
    */
-  leave(sinceMs: number, hasFailed = false, bulk?: Bulk): void {
+  leave(sinceMs: number, hasFailed = false, bulk?: Bulk, wasServed = !hasFailed): void {
     if (bulk !== undefined && bulk.running-- > BULK_COUNTED_MAX) this.#uncounted--;
     this.#running--;
     if (!this.#flood.isActive && this.#newCalls.first === undefined) return this.#admitNextSteps();
     const nowMs = now();
-    if (hasFailed) this.#watch.failed();
+    if (!wasServed) this.#watch.failed();
     this.#flood.ended(nowMs, sinceMs, this.#running, hasFailed);
     this.#admitNextSteps();
     this.#admitNewCalls(nowMs);
@@ -208,11 +210,12 @@ export class CallWindow {
   /**
    * Call this when a flooded node has refused a call that began at `begunMs`. Each of many clients may send too few
    * calls to fill its window, and so never sees its queue grow. It then takes the node's word for the flood, unless the
-   * program has made no call since: a burst ends by itself.
+   * program has made no call since, or has stopped making calls: a burst ends by itself.
    */
   refusedInFlood(begunMs: number): void {
     if (this.#newCalls.first !== undefined || this.newestCallMs <= begunMs + BURST_MS) return;
     const nowMs = now();
+    if (nowMs - this.newestCallMs > STOPPED_MS) return;
     this.#watch.confirm(nowMs);
     this.#flood.ended(nowMs, begunMs, this.#running, true);
   }
