@@ -224,7 +224,7 @@ it("shows the newest of concurrent values, and the next write leaves one", async
 it("unstorage: a watch outlasts a list that fails after a reset", async () => {
   const client = await openFake();
   onTestFinished(() => client.close());
-  const [own, other] = [1, 2].map(() => createStorage({ driver: kvorumDriver({ client }) }));
+  const [own, other] = [1, 2].map(() => createStorage({ driver: kvorumDriver({ client, consistent: false }) }));
   const seen: string[] = [];
   onTestFinished(await own.watch((_, key) => seen.push(key)));
   const keys = vitest.vi.spyOn(Bucket.prototype, "keys").mockImplementationOnce(() => {
@@ -248,11 +248,11 @@ it("unstorage: dispose ends a watch, which would keep the process alive", async 
 
 it.each(Object.entries(clients))("follows a bucket that is made consistent later: %s", async (_, client) => {
   const [reader, writer, lister] = [1, 2, 3].map(() =>
-    createStorage({ driver: kvorumDriver({ client, bucket: "later" }) }),
+    createStorage({ driver: kvorumDriver({ client, bucket: "later", consistent: false }) }),
   );
   for (const storage of [reader, writer, lister]) expect(await storage.getItem("k")).toBeNull();
   const seen: string[] = [];
-  const watcher = createStorage({ driver: kvorumDriver({ client, bucket: "later" }) });
+  const watcher = createStorage({ driver: kvorumDriver({ client, bucket: "later", consistent: false }) });
   onTestFinished(await watcher.watch((_event, key) => seen.push(key)));
   await client.configure("later", { consistency: "consistent" });
   await writer.setItem("k", 1);

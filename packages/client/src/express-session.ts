@@ -36,7 +36,7 @@ export class KvorumStore extends session.Store {
     super();
     // The argument `true` makes a delete win over a concurrent write. A logout must end the session, even if another
     // request saves it at the same moment.
-    this.#store = new PlainStore(options, "express-session", true);
+    this.#store = new PlainStore(options, "express-session", ["prefix", "ttl"], true);
     this.#prefix = options.prefix ?? "sess:";
     this.#ttl = lasting(options.ttl ?? DAY_SECONDS);
   }

@@ -35,7 +35,7 @@ interface KeyvEntry {
 /**
  * A store for Keyv. Use it as `new Keyv(new KeyvKvorum({ client }))`. Each Keyv instance needs a store of its own,
  * because it sets the store's namespace. If several share one, the store rejects the calls whose namespace it cannot
- * determine, except that `iterator` only warns.
+ * determine.
  *
  * Keyv 5 and 6 call the same methods with different meanings, and a project may have both. The store detects the
  * version by the property that Keyv reads when it is given the store: Keyv 5 reads `opts`, and Keyv 6 reads
@@ -74,7 +74,7 @@ export class KeyvKvorum extends EventEmitter {
 
   constructor(options: KeyvKvorumOptions) {
     super();
-    this.#store = new PlainStore(options, "keyv");
+    this.#store = new PlainStore(options, "keyv", ["namespaceSeparator"]);
     this.#separator = options.namespaceSeparator ?? "::";
   }
 
@@ -169,12 +169,18 @@ export class KeyvKvorum extends EventEmitter {
     await this.#store.deleteAll(keysIn(this.#entries(this.namespace)));
   }
 
-  async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
-    // If Keyv instances with different namespaces share this store, it cannot tell which one is calling, and by default
-    // lists the namespace that was set last. `clear` throws in that case, but this only warns, because Keyv's own test
-    // suite iterates over a shared store. It does so through its newest instance, for which that namespace is the right
-    // one.
-    if (this.#shared.size > 1) this.#refusals.warn("KVORUM_KEYV_SHARED");
+  /**
+   * Lists the entries of a namespace. Keyv 5 reads this property once, when it is given the store, so each instance has
+   * a function of its own. But all of them pass the namespace that was set last, and filter the result by it. So in a
+   * shared store, the function throws for instances with another namespace.
+   */
+  get iterator(): (namespace?: string) => AsyncGenerator<OfEither[], void> {
+    const own = this.namespace;
+    return (namespace = this.namespace) => this.#iterate(namespace, own);
+  }
+
+  async *#iterate(namespace: string | undefined, own: string | undefined): AsyncGenerator<OfEither[], void> {
+    if (this.#shared.size > 1 && own !== this.namespace) throw this.#refusals.of("KVORUM_KEYV_SHARED");
     const hidden = this.#version === 6 ? this.#prefixOf(namespace).length : 0;
     for await (const [key, stored] of this.#entries(namespace)) {
       const value = valueIn(stored);

@@ -25,7 +25,7 @@ const contentType = "application/octet-stream";
 
 /** Creates a driver for unstorage. Use it as `createStorage({ driver: kvorumDriver({ client }) })`. */
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions> {
-  const store = new PlainStore(options, "unstorage");
+  const store = new PlainStore(options, "unstorage", ["base", "ttl"]);
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
   // `base` is the key prefix that unstorage asks to list or clear. For all keys of this driver, unstorage passes
   // undefined, although its types say that it passes a string.

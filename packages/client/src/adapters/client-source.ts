@@ -19,8 +19,9 @@ export interface AdapterOptions {
   /** The bucket that stores the data. Default: the name of the library, such as `keyv`. */
   readonly bucket?: string | undefined;
   /**
-   * With `true`, the adapter makes the bucket strongly consistent if it is empty, as `kv.consistentBucket` does. By
-   * default, the bucket is used as it is.
+   * By default, the adapter makes a new bucket strongly consistent, and uses one that has keys, settings or a link as
+   * it is. With `false`, a new bucket stays eventually consistent. With `true`, the bucket must be strongly consistent,
+   * as for `kv.consistentBucket`.
    */
   readonly consistent?: boolean | undefined;
 }

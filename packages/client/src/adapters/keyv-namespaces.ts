@@ -49,13 +49,9 @@ const reasons = {
 export class Refusals {
   readonly #warned = new Set<string>();
 
-  warn(code: keyof typeof reasons): void {
+  of(code: keyof typeof reasons): ValidationError {
     if (!this.#warned.has(code)) warn(code, reasons[code]);
     this.#warned.add(code);
-  }
-
-  of(code: keyof typeof reasons): ValidationError {
-    this.warn(code);
     return new ValidationError("bad-parameter", reasons[code]);
   }
 }

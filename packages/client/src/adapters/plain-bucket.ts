@@ -19,6 +19,7 @@ import type { Kvorum } from "../handles/kvorum.js";
 import { deleteWins, lastWriteWins, LwwAdvice } from "../values/resolvers/lww.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Change, Draft, Stored } from "./changes.js";
+import { makeConsistentIfNew } from "./new-bucket.js";
 
 const codec: Codec<Stored> = {
   contentType: DEFAULT_CONTENT_TYPE,
@@ -55,12 +56,13 @@ export class PlainBucket {
     consistent: boolean | undefined,
     isDeleteFinal: boolean,
   ): Promise<PlainBucket> {
-    const isConsistent = consistent === true || (await client.configuration(name)).consistency === "consistent";
-    return new PlainBucket(
-      client.consistentBucket(name, { codec }).registers,
-      isConsistent,
-      isDeleteFinal ? deleteWins : lastWriteWins,
-    );
+    const { registers } = client.consistentBucket(name, { codec });
+    const config = consistent === true ? undefined : await client.configuration(name);
+    const isConsistent =
+      config === undefined ||
+      config.consistency === "consistent" ||
+      (consistent === undefined && (await makeConsistentIfNew(registers.transport, name, config)));
+    return new PlainBucket(registers, isConsistent, isDeleteFinal ? deleteWins : lastWriteWins);
   }
 
   /**
@@ -120,7 +122,8 @@ export class PlainBucket {
       const applied = this.#apply(changes, found);
       if (!applied.isChanged) return applied;
       const { value, contentType = "", ttl, expires } = applied.draft ?? {};
-      const options = { ttl, expires, ifVersion: found?.version, isNextStep: reads };
+      const ifAbsent = reads && found === undefined && value !== undefined;
+      const options = { ttl, expires, ifVersion: found?.version, ifAbsent, isNextStep: reads };
       try {
         await registers.write(key, value, contentType, options, registers.deadline(NO_OPTIONS));
         return applied;

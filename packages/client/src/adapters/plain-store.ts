@@ -11,6 +11,7 @@ import { at, errorAt } from "../base/error-at.js";
 import { KvorumError, ValidationError } from "../base/errors.js";
 import { shownKey } from "../base/key.js";
 import { untilAnswered } from "../base/retryable.js";
+import { refuseUnlisted } from "../base/unknown-options.js";
 import { Burst, type Pace } from "./burst.js";
 import type { Change, Stored } from "./changes.js";
 import { clientFrom, type AdapterOptions } from "./client-source.js";
@@ -38,6 +39,8 @@ const PAGE_KEYS = 1_000;
 export class PlainStore {
   readonly #name: string;
   #opening: Promise<PlainBucket> | undefined;
+  /** The option `consistent`. It becomes false once the bucket was found in use, so that `clear` does not make it new. */
+  #consistent: boolean | undefined;
   #burst: Burst | undefined;
   /**
    * For each key that is being written, its latest group of combined writes, whether that is running or still waiting.
@@ -46,14 +49,22 @@ export class PlainStore {
   readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
 
-  /** With `isDeleteFinal`, a delete wins over a concurrent change of the value, which would otherwise keep the key. */
+  /**
+   * `ownOptions` names the options that only this library's adapter has. With `isDeleteFinal`, a delete wins over a
+   * concurrent change of the value, which would otherwise keep the key.
+   */
   constructor(
     readonly options: AdapterOptions,
     library: string,
+    ownOptions: readonly string[],
     private readonly isDeleteFinal = false,
   ) {
     if (!options?.client || !["object", "function"].includes(typeof options.client))
       throw new TypeError("the adapter needs a client, such as { client: connect(seeds) }");
+    refuseUnlisted(`the ${library} adapter`, options, ["client", "bucket", "consistent", ...ownOptions]);
+    this.#consistent = options.consistent ?? undefined;
+    if (typeof (this.#consistent ?? true) !== "boolean")
+      throw new ValidationError("bad-parameter", "the adapter's option consistent is true or false");
     this.#name = options.bucket ?? library;
     // If `client` is a promise that rejects, the adapter's calls report the error. Handle it here too, so that it does
     // not end the process as an unhandled rejection before the first call.
@@ -217,11 +228,9 @@ export class PlainStore {
   }
 
   async #ask(): Promise<PlainBucket> {
-    return PlainBucket.open(
-      await clientFrom(this.options.client),
-      this.#name,
-      this.options.consistent,
-      this.isDeleteFinal,
-    );
+    const client = await clientFrom(this.options.client);
+    const opened = await PlainBucket.open(client, this.#name, this.#consistent, this.isDeleteFinal);
+    if (!opened.isConsistent) this.#consistent = false;
+    return opened;
   }
 }

@@ -85,7 +85,7 @@ test("follows a consistent bucket that is deleted, and comes back as an availabl
   const storage = storageOn(client);
   await storage.setItem("k", 1);
   await client.deleteBucket("b");
-  await storageOn(client).setItem("k", 2);
+  await storageOn(client, { consistent: false }).setItem("k", 2);
   expect(await storage.getItem("k")).toBe(2);
 });
 
@@ -131,7 +131,7 @@ test("Keyv: clear spares other namespaces, also without key prefixes, and versio
 
 test("express-session: a live key whose stored cookie has expired stays when it is read and written back", async () => {
   const client = await fake();
-  const [get, set, touch] = callsOf(new KvorumStore({ client, bucket: "b" }));
+  const [get, set, touch] = callsOf(new KvorumStore({ client, bucket: "b", consistent: false }));
   for (const [id, write] of Object.entries({ set, touch })) {
     const data = { cookie: { expires: new Date(Date.now() - 1_000).toISOString() }, user: "ann" };
     await client.bucket("b", { codec: json() }).put(`sess:${id}`, data, { ttl: 3_600 });
@@ -164,7 +164,9 @@ test("express-session: a logout wins over a concurrent save of another process",
   onTestFinished(() => node.close());
   const get = node.get.bind(node);
   node.get = (...given) => get(...given).finally(() => between.pop()?.());
-  const [own, other] = [1, 2].map(() => new KvorumStore({ client: Kvorum.over(node, { timeout: 60_000 }) }));
+  const [own, other] = [1, 2].map(
+    () => new KvorumStore({ client: Kvorum.over(node, { timeout: 60_000 }), consistent: false }),
+  );
   const [read, set] = callsOf(own);
   await set("s", { cookie: {}, user: "ann" });
   between.push(() => promisify(other.destroy.bind(other))("s"));

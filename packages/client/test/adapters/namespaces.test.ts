@@ -45,6 +45,9 @@ test("Keyv 5 that share a store keep their prefixed keys, and may not clear", as
   expect(warned.mock.calls).toEqual([[expect.stringContaining("its own store"), expect.anything()]]);
   await new Keyv({ store: new KeyvKvorum({ client }), namespace: "two" }).clear();
   expect([await one.get("k"), await two.get("k")]).toEqual([1, undefined]);
+  await two.set("k", 2);
+  await expect(Array.fromAsync(one.iterator(undefined))).rejects.toThrow("share one KeyvKvorum");
+  expect(await Array.fromAsync(two.iterator(undefined))).toEqual([["k", 2]]);
   const bare = new Keyv({ store, namespace: "three", useKeyPrefix: false, throwOnErrors: true });
   await expect(bare.set("k", 3)).rejects.toThrow("share one KeyvKvorum");
 });

@@ -111,7 +111,7 @@ export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "c
  */
 export type BucketEdit = BucketChange & {
   readonly parts?: SettingParts | undefined;
-  /** Fails with `exists` if the bucket has settings or keys. Only the HTTP API offers it. */
+  /** Fails with `exists` if the bucket has settings or keys. The HTTP API offers it, and the adapters use it. */
   readonly ifAbsent?: boolean;
   /** The settings come from a backup or a linked site, so a schema passes if any release has accepted it. */
   readonly isRestore?: boolean;

@@ -103,7 +103,8 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
  * Says what is wrong with a client's change of bucket settings, like {@link bucketChangeProblem}, but also checks its
  * `parts`: the individual merge rules and indexes that a client program declares or configures.
  */
-export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number): string | undefined {
+export function bucketEditProblem({ parts, ifAbsent, ...change }: BucketEdit, n?: number): string | undefined {
+  if (ifAbsent !== undefined && ifAbsent !== true) return bucketChangeProblem({ ifAbsent } as BucketChange);
   if (parts === undefined) return bucketChangeProblem(change, n);
   const { mode, ...named } = { ...parts };
   const isTwice = PARTED.some((setting) => change[setting] !== undefined && named[setting] !== undefined);
