@@ -240,7 +240,9 @@ it("unstorage: a watch outlasts a list that fails after a reset", async () => {
 it("unstorage: dispose ends a watch, which would keep the process alive", async () => {
   const watch = vitest.vi.spyOn(Bucket.prototype, "watch");
   onTestFinished(() => watch.mockRestore());
-  const storage = createStorage({ driver: kvorumDriver({ client: clients.fake, bucket: "disposed" }) });
+  const storage = createStorage({
+    driver: kvorumDriver({ client: clients.fake, bucket: "disposed", consistent: false }),
+  });
   await storage.watch(() => {});
   await storage.dispose();
   expect(watch.mock.lastCall?.[0]?.signal?.aborted).toBe(true);

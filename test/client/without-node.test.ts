@@ -73,7 +73,8 @@ test("it loads without timers and random numbers, as edge workers demand, and ru
   const program = `(async ({ openFake, checkResolver, resolvers, counter, msgpack, text }) => {
     const kv = await openFake({ timeout: 120_000 });
     const notes = kv.documents("notes", { bigint: true });
-    await notes.get("a", { tll: 1 });
+    await kv.bucket("newest", { codec: text() }).put("a", "1");
+    await kv.bucket("newest", { codec: text(), resolve: resolvers.lww() }).get("a");
     await kv.injectConflict(notes, "a", [{ a: 2, b: 1 }, { a: 1, b: 2n ** 60n }], { ancestor: { a: 1, b: 1 } });
     const { value, context } = await notes.update("a", (note) => ({ ...note, c: "é" }));
     await notes.put("a", value, { context });
@@ -89,7 +90,7 @@ test("it loads without timers and random numbers, as edge workers demand, and ru
     return shown.join();
   })(kvorum)`;
   expect(await runInContext(program, page)).toBe("2,1152921504606846976,é,Ada,3");
-  expect(warnings).toEqual([expect.stringMatching(/KvorumWarning: .*tll/)]);
+  expect(warnings).toEqual([expect.stringMatching(/KvorumWarning: .*newest/)]);
 });
 
 test("its declarations compile with the DOM's types alone", async () => {

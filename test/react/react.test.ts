@@ -144,7 +144,7 @@ it("I1296: new objects for the same source and key restart nothing, and no rende
   expect(mistakes).toEqual([]);
 });
 
-it("I1493: useLive follows what also names, and warns only of its own other reads", async () => {
+it("I1493: useLive follows what also names, and its own other reads", async () => {
   const { page, mistakes } = await open("probe");
   const warnings: string[] = [];
   page.on("console", (message) => message.type() === "warning" && warnings.push(message.text()));
@@ -161,7 +161,9 @@ it("I1493: useLive follows what also names, and warns only of its own other read
   await shown(page).toBe("a A AT none");
   await put("joined", "a", "B");
   await shown(page).toBe("a B BT none");
-  expect(warnings).toEqual([expect.stringMatching(/KVORUM_NOT_FOLLOWED.* reads third/)]);
+  await put("third", "a", "U");
+  await shown(page).toBe("a B BU none");
+  expect(warnings).toEqual([]);
   expect(mistakes).toEqual([]);
 });
 

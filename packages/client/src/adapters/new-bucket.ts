@@ -38,7 +38,8 @@ export async function makeConsistentIfNew(
   }
 }
 
-function hasSettings({ n: _, r, w, conflicts, ...others }: BucketConfig): boolean {
+function hasSettings(config: BucketConfig): boolean {
+  const { n: _, r, w, conflicts, ...others } = config;
   const isUsual = r === "quorum" && w === "quorum" && conflicts === "siblings";
   return !isUsual || Object.values(others).some((setting) => setting !== undefined);
 }

@@ -43,7 +43,8 @@ export function refuseUnlisted(
   adviceFor = (name: string): string => suggestionFor(name, list),
 ): void {
   for (const name in options)
-    if (isUnknown(options, name, list, harmless)) throw unknownOption(call, name, adviceFor(name));
+    if (isUnknown(options, name, list, harmless))
+      throw new ValidationError("bad-parameter", `${call} has no option ${name}${adviceFor(name)}`);
 }
 
 export function isUnknown(
@@ -53,10 +54,6 @@ export function isUnknown(
   harmless?: readonly string[],
 ): boolean {
   return !list.includes(name) && !harmless?.includes(name) && (options as Record<string, unknown>)[name] !== undefined;
-}
-
-export function unknownOption(call: string, name: string, advice: string): ValidationError {
-  return new ValidationError("bad-parameter", `${call} has no option ${name}${advice}`);
 }
 
 export function meantBy(name: string, list: readonly string[]): string | undefined {

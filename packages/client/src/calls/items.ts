@@ -47,9 +47,6 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
   const call = (name: string, ...values: unknown[]): unknown =>
     (Reflect.get(bucket, name) as Call).apply(bucket, values);
   const itemsOf = (entries: Iterable<Partial<ItemKey>>): ItemKey[] => Array.from(entries, (each) => itemIn(key, each));
-  // If the program has passed undefined as the collection's key by mistake, use `""`, which is rejected as invalid. An
-  // undefined `key` would watch the whole bucket.
-  const scopeOf = (options?: object): object => ({ ...options, key: key ?? "" });
   const onOneItem = CALLS_ON_ONE_ITEM.filter((name) => name in bucket).map((name) => [
     name,
     async (sort: string, ...values: unknown[]) => await call(name, itemOf(key, sort), ...values),
@@ -61,14 +58,27 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
       await call("getMany", itemsOf(Array.from(sorts, (sort) => ({ sort }))), options),
     putMany: async (entries: Iterable<ItemKey>, options?: object) => await call("putMany", itemsOf(entries), options),
     batch: async (operations: Iterable<ItemKey>, options?: object) => await call("batch", itemsOf(operations), options),
-    watch: (options?: object) => call("watch", scopeOf(options)),
-    subscribe: (name: string, handler: unknown, options?: object) => call("subscribe", name, handler, scopeOf(options)),
-    live: (read: unknown, options?: object) => call("live", read, scopeOf(options)),
+    watch: (options?: object) => call("watch", scopedTo(key, options)),
+    subscribe: (name: string, handler: unknown, options?: object) =>
+      call("subscribe", name, handler, scopedTo(key, options)),
+    live: (read: unknown, options?: object) => call("live", read, scopedTo(key, options)),
     ...own,
   };
   // React's hooks and live queries need the collection's bucket. The property is not enumerable, so a program that
   // spreads or prints the collection does not see it.
   return Object.defineProperty(collection, "bucket", { value: bucket }) as Collection;
+}
+
+/**
+ * Returns the options of a collection's watch, subscription or live query, with the collection's key filled in.
+ * @throws ValidationError if the options name a different key.
+ */
+export function scopedTo<O extends object>(key: string, options: O | undefined): O & { readonly key: string } {
+  if (((options as Partial<ItemKey> | undefined)?.key ?? key) !== key)
+    throw new ValidationError("bad-parameter", "a collection takes no option key: use prefix to select sort keys");
+  // If the program has passed undefined as the collection's key by mistake, use `""`, which is rejected as invalid. An
+  // undefined `key` would watch the whole bucket.
+  return { ...(options as O), key: key ?? "" };
 }
 
 /**

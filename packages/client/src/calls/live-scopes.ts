@@ -1,12 +1,12 @@
 /**
- * The *scopes* of a live query: the bucket or collection on which it was started, and those in its option `also`. The
- * query watches each of them for changes.
+ * The *scopes* of a live query: the bucket or collection on which it was started, those in its option `also`, and
+ * whatever else its function has read. The query watches each of them for changes.
  */
 import { sharedLimits } from "@kvorum/core/client";
-import { warn } from "#platform";
 import { shownKey } from "../base/key.js";
 import { ValidationError } from "../base/errors.js";
 import type { Transport } from "../port/transport.js";
+import { onAbort } from "../base/waits/aborts.js";
 import type { Read } from "../base/waits/read-tracking.js";
 import { nextPage, watchProblem } from "./watch.js";
 
@@ -40,6 +40,8 @@ interface Handle {
  * write.
  */
 const CONFIRM_MS = 1_000;
+/** If a function reads more keys of one bucket than this, the query watches their common prefix instead of each key. */
+const KEYS_WATCHED_MAX = 64;
 const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";
 
 /**
@@ -65,37 +67,87 @@ function scopeOf(handle: Handle | undefined, key?: string): LiveScope {
   return scopeOf(handle.bucket, "key" in handle ? (handle.key ?? "") : key);
 }
 
-export function placeOf({ bucket, key }: Read | LiveScope): string {
+export function placeOf({ bucket, key }: LiveScope): string {
   return key === undefined ? bucket : shownKey(bucket, key);
 }
 
-/**
- * Warns if a live query's function reads something that the query does not watch (`scopes`), so that its result can
- * become stale. It warns once for each pair of the query's own bucket and the bucket that is read. A list of a whole
- * bucket counts as watched if any part of that bucket is, because the program may know that only this part matters.
- */
-export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void {
-  const covers = ({ bucket, key, prefix = "" }: LiveScope): boolean => {
-    if (bucket !== read.bucket || read.key === undefined) return bucket === read.bucket;
-    return key === undefined
-      ? read.key.startsWith(prefix)
-      : key === read.key && (read.sort ?? prefix).startsWith(prefix);
-  };
-  // Do not warn of an invalid key. The read itself will fail with a better error.
-  if (typeof (read.key ?? "") !== "string" || typeof (read.sort ?? "") !== "string" || scopes.some(covers)) return;
-  const own = scopes[0] as LiveScope;
-  const pairs = own.transport.state.unfollowed;
-  const pair = `${own.bucket} ${read.bucket}`;
-  if (pairs.has(pair)) return;
-  pairs.add(pair);
-  warn(
-    "KVORUM_NOT_FOLLOWED",
-    `a live query of ${placeOf(own)} reads ${placeOf(read)}, but does not follow its changes, so the result can be stale: ` +
-      "add that bucket or collection to the option also. (This warning is shown once.)",
-  );
+/** Returns the scopes that cover those of a function's `reads` which the `given` scopes do not, by a unique name. */
+function furtherScopes(given: readonly LiveScope[], reads: readonly Read[]): Map<string, LiveScope> {
+  const byBucket = new Map<string, Map<string, LiveScope>>();
+  for (const read of reads) {
+    if (given.some((scope) => covers(scope, read))) continue;
+    const { bucket, key, prefix } = read;
+    const scope = { transport: read.transport as Transport, bucket, key, prefix };
+    // A list accepts a prefix that no key can have. Its result never changes.
+    if (watchProblem(scope) !== undefined) continue;
+    const place = nameOf({ transport: scope.transport, bucket });
+    byBucket.set(place, (byBucket.get(place) ?? new Map<string, LiveScope>()).set(nameOf(scope), scope));
+  }
+  const scopes = [...byBucket.values()].flatMap((named): LiveScope[] => {
+    const all = [...named.values()];
+    if (all.length <= KEYS_WATCHED_MAX) return all;
+    const prefix = all.map((scope) => scope.key ?? scope.prefix ?? "").reduce(commonPrefix);
+    return [{ ...(all[0] as LiveScope), key: undefined, prefix }];
+  });
+  return new Map(scopes.map((scope) => [nameOf(scope), scope]));
 }
 
-export class ScopeWatch {
+/**
+ * A find in a whole bucket counts as covered by any part of that bucket, and a range query by any part of its
+ * collection. The program has named that part, and only the program can know which items can match.
+ */
+function covers({ transport, bucket, key, prefix = "" }: LiveScope, read: Read): boolean {
+  if (bucket !== read.bucket || transport.cluster !== (read.transport as Transport).cluster) return false;
+  const start = read.key ?? read.prefix;
+  if (start === undefined) return true;
+  return key === undefined ? start.startsWith(prefix) : key === read.key && (read.sort ?? prefix).startsWith(prefix);
+}
+
+function nameOf({ transport, bucket, key, prefix = "" }: LiveScope): string {
+  return JSON.stringify([transport.cluster, bucket, key, prefix]);
+}
+
+function commonPrefix(a: string, b: string): string {
+  let common = "";
+  for (const character of a) {
+    if (!b.startsWith(character, common.length)) break;
+    common += character;
+  }
+  return common;
+}
+
+/** The watches of one live query. */
+export class ScopeWatches {
+  /** The watches of the given scopes, followed by those of what else the function's latest run has read. */
+  all: readonly ScopeWatch[];
+  readonly #further = new Map<string, { readonly watch: ScopeWatch; readonly end: AbortController }>();
+
+  /** All watches end when `signal` is aborted. */
+  constructor(
+    readonly given: readonly LiveScope[],
+    signal: AbortSignal,
+  ) {
+    this.all = given.map((scope) => new ScopeWatch(scope, signal));
+    onAbort(signal, () => this.follow([]));
+  }
+
+  /** Watches `reads` in addition to the given scopes, and ends the watches that only earlier runs have needed. */
+  follow(reads: readonly Read[]): void {
+    const wanted = furtherScopes(this.given, reads);
+    for (const [name, { end }] of this.#further) {
+      if (wanted.delete(name)) continue;
+      end.abort();
+      this.#further.delete(name);
+    }
+    for (const [name, scope] of wanted) {
+      const end = new AbortController();
+      this.#further.set(name, { watch: new ScopeWatch(scope, end.signal, true), end });
+    }
+    this.all = [...this.all.slice(0, this.given.length), ...Array.from(this.#further.values(), ({ watch }) => watch)];
+  }
+}
+
+class ScopeWatch {
   /** The watch's pending request, if there is one. This promise never rejects. */
   asking: Promise<void> | undefined;
   /**
@@ -106,12 +158,16 @@ export class ScopeWatch {
   /** The error of the watch's last request, if it failed. The live query clears it when it handles the error. */
   failure: { readonly error: unknown } | undefined;
   #cursor = "";
-  #isUnconfirmed = false;
+  #isUnconfirmed: boolean;
 
+  /** `wasRead` says that the scope was read before this watch began, and so must be read again once it has. */
   constructor(
     readonly scope: LiveScope,
     readonly signal: AbortSignal,
-  ) {}
+    wasRead = false,
+  ) {
+    this.#isUnconfirmed = wasRead;
+  }
 
   /**
    * Requests the watch's next page of changes, unless a request is pending. Resolves when the page has arrived, or the

@@ -5,11 +5,11 @@
 import { ValidationError, type KvorumError } from "../base/errors.js";
 import { isOutlasted, retryPauseMs } from "../base/retryable.js";
 import { onAbort, pause } from "../base/waits/aborts.js";
-import { withReadsTracked } from "../base/waits/read-tracking.js";
+import { withReadsTracked, type Read } from "../base/waits/read-tracking.js";
 import { errorAt } from "../base/error-at.js";
 import { fingerprintOf } from "./fingerprint.js";
 import { taken } from "../options/known-options.js";
-import { placeOf, scopesOf, ScopeWatch, warnIfUnfollowed, type LiveScope } from "./live-scopes.js";
+import { placeOf, scopesOf, ScopeWatches, type LiveScope } from "./live-scopes.js";
 import { checkOptions } from "../options/option-check.js";
 import type { WatchOptions } from "./watch.js";
 
@@ -23,7 +23,8 @@ export interface LiveSource {
 
 export interface LiveOptions extends Omit<WatchOptions, "cursor"> {
   /**
-   * Further buckets or collections that the query's function reads. Any change in them also runs the function again.
+   * Further buckets or collections whose changes run the function again. The query finds what its function reads by
+   * itself, except in a browser after the function has awaited something else, such as `fetch`.
    */
   readonly also?: readonly LiveSource[] | undefined;
 }
@@ -62,7 +63,7 @@ export async function* liveOf<R>(
   const end = new AbortController();
   const forget = signal && onAbort(signal, () => end.abort(signal.reason));
   try {
-    yield* resultsOf(scopes, () => withReadsTracked(read, (each) => warnIfUnfollowed(scopes, each)), end.signal);
+    yield* resultsOf(scopes, read, end.signal);
   } finally {
     forget?.();
     end.abort();
@@ -70,17 +71,17 @@ export async function* liveOf<R>(
 }
 
 /**
- * Yields the result of `read` at the start, and after each change in `scopes`. All changes that arrive during a read,
+ * Yields the result of `read` at the start, and after each change in `scopes` or in what else it has read. All changes that arrive during a read,
  * or while the program is busy, together cause one further read. A result that equals the previous one is skipped, if
  * both are plain data. If a read is due and fails with an error that is worth retrying, the error is yielded with the
  * last result, and the query continues.
  */
 async function* resultsOf<R>(
   scopes: readonly LiveScope[],
-  read: () => Promise<R>,
+  read: () => R | Promise<R>,
   signal: AbortSignal,
 ): AsyncGenerator<Live<R>, void, undefined> {
-  const watches = scopes.map((scope) => new ScopeWatch(scope, signal));
+  const following = new ScopeWatches(scopes, signal);
   const isAborted = (): boolean => signal.aborted;
   let value: R | undefined;
   /**
@@ -95,6 +96,7 @@ async function* resultsOf<R>(
     // The watched bucket or collection that an error's message names: the one on which the query was started, unless
     // the watch of another one has failed.
     let scope = scopes[0] as LiveScope;
+    const watches = following.all;
     try {
       if (isStale) await Promise.all(watches.flatMap((each) => (each.asking ? [] : each.ask(false))));
       else if (!watches.some((each) => each.hasNews || each.failure))
@@ -109,7 +111,13 @@ async function* resultsOf<R>(
       isStale ||= watches.some((each) => each.hasNews);
       if (!isStale) continue;
       for (const each of watches) each.hasNews = false;
-      value = await read();
+      const reads: Read[] = [];
+      try {
+        value = await withReadsTracked(read, (each) => reads.push(each));
+      } finally {
+        // Also after an error: only a change of what was read can make an invalid value valid.
+        if (!isAborted()) following.follow(reads);
+      }
       isStale = false;
       hasWorked = true;
       failures = 0;

@@ -160,7 +160,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own
-   * earlier writes of the key, and nothing that others wrote. If the option `context` is present but `undefined` or
+   * earlier writes of the key, and nothing that others wrote. After a `get`, it also keeps the client's writes that this
+   * read has missed. If the option `context` is present but `undefined` or
    * `null`, as after a read that found no value, the write replaces nothing. In a last-write-wins bucket (`lww`), the
    * newest write replaces all others, whatever its context. To change a value that depends on the old one, use
    * `update`.
@@ -384,7 +385,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Runs a live query (docs/guide/browsers.md). It yields the result of `read` at once, and again after each change
-   * that {@link watch} would report with these options, or that happens in a bucket or collection in `also`. Changes
+   * that {@link watch} would report with these options, or that happens in other data that `read` reads. Changes
    * that arrive while `read` is running cause only one further call together. A result that equals the previous one is
    * skipped, if both are plain data.
    *

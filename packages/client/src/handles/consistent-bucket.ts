@@ -8,7 +8,7 @@ import type { Duration } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
 import { findList, findOf } from "../calls/find.js";
 import { tell } from "../calls/found.js";
-import { collectionOf } from "../calls/items.js";
+import { collectionOf, scopedTo } from "../calls/items.js";
 import { ownTypeOf } from "../options/kept.js";
 import { copyOfOptions, taken } from "../options/known-options.js";
 import { keysOf } from "../calls/lists.js";
@@ -430,9 +430,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
       // `collectionOf` would provide these three methods too, but they must know that they are called on a collection.
       // The client's first call on a strongly consistent bucket creates that bucket if necessary, and a call on a
       // collection must create it as an ordered one, because only those have collections.
-      watch: (options) => this.#watch({ ...options, ...scope }, true),
-      subscribe: (name, handler, options) => this.#subscribe(name, handler, { ...options, ...scope }, true),
-      live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),
+      watch: (options) => this.#watch(scopedTo(key, options), true),
+      subscribe: (name, handler, options) => this.#subscribe(name, handler, scopedTo(key, options), true),
+      live: (read, options) => liveOf(this.liveScope(scope.key, options), read, scopedTo(key, options)),
     });
   }
 

@@ -1,38 +1,15 @@
 /**
- * Handles options that a call does not support. Plain JavaScript may pass such options, from a typo or from another
- * store's API. A write that ignored one could overwrite a value, or never let it expire, so the write fails (I1735). So
- * do the calls that set the defaults of writes, such as `kv.bucket`. A read only warns, because a program may pass one
- * object to its reads and its writes. But a read fails too if the program seems to rely on the option, for example to
- * select keys or to get a fresh value.
+ * Refuses options that a call does not support (I1735). Plain JavaScript may pass such options, from a typo or from
+ * another store's API. A write that ignored one could overwrite a value, or never let it expire. A read could return
+ * keys that the program has meant to filter out.
  */
 import { quorumProblem, type QuorumArg, changeNames } from "@kvorum/core/client";
-import { warn } from "#platform";
 import { ValidationError } from "../base/errors.js";
 import type { Key } from "../base/key.js";
-import { isUnknown, meantBy, refuseUnlisted, suggestionFor, unknownOption } from "../base/unknown-options.js";
+import { isUnknown, meantBy, refuseUnlisted, suggestionFor } from "../base/unknown-options.js";
 import { NO_OPTIONS } from "./asked.js";
 import { checkOwnOptions } from "./option-check.js";
 import { CALLS, type CallName } from "./calls.js";
-
-/**
- * Matches the names of the reads, such as `documents.get`, that only warn of an unknown option, because a program may
- * pass one object to its reads and its writes. They still fail if ignoring the option could give a wrong result, as for
- * a misspelled `prefix`. All other calls, including `count`, reject an unknown option.
- */
-const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
-/**
- * The options that decide which keys a list or a watch returns. If a call that takes `prefix` is given one of them that
- * it does not support, or a misspelling of one that it does, it fails instead of only warning, because it would return
- * the wrong keys.
- */
-const SELECTING = ["key", "prefix", "start", "end", "reverse", "equal", "cursor", "limit"];
-
-/**
- * The maximum number of different warnings about unknown options that a process prints and remembers. A program that
- * passes its data as options would otherwise fill the memory, and its log.
- */
-const WARNINGS_MAX = 100;
-const warned = new Set<string>();
 
 /**
  * The other fields that a call's result with a `context` can have. A program may pass a result as the options of a
@@ -70,31 +47,6 @@ export function refuseUnknown(
   advice?: string,
 ): void {
   refuseUnlisted(call, options, list, harmless, (name) => advice ?? adviceFor(call, name, list));
-}
-
-/**
- * Checks the options of a read, and warns once about each that is neither in `list`, the options that the call
- * supports, nor in `harmless`, those that it may silently ignore.
- * @throws ValidationError if such an option seems to select the keys of a list or a watch (`SELECTING`), or to be meant
- * as `r`, like `consistentRead`.
- */
-export function warnOfUnknown(
-  call: string,
-  options: object,
-  list: readonly string[],
-  harmless?: readonly string[],
-): void {
-  for (const name in options) {
-    if (!isUnknown(options, name, list, harmless)) continue;
-    const about = `${call} ignores ${name}`;
-    if (warned.has(about)) continue;
-    const meant = meantBy(name, list) ?? name;
-    const isDecisive = (list.includes("prefix") && SELECTING.includes(meant)) || (meant === "r" && name !== "r");
-    if (isDecisive) throw unknownOption(call, name, adviceFor(call, name, list));
-    if (warned.size >= WARNINGS_MAX) continue;
-    warned.add(about);
-    warn("KVORUM_UNKNOWN_OPTION", about + adviceFor(call, name, list));
-  }
 }
 
 /** Returns the end of a message about the unknown option `name`, which says what to pass instead. */
@@ -242,8 +194,7 @@ export function copyOfOptions<T extends object>(call: CallName, options: T): T {
  * Checks the names of a call's options, and the values of some (`checkOwnOptions`). Returns the options, but with
  * `expires` unset if it is null, or was copied from a read's result and a `ttl` overrides it. `key` is the call's key,
  * for a call that may get an earlier result as its options: that result's `sort` field is then not rejected.
- * @throws ValidationError for an option that the call does not have, unless the call is a read that can safely ignore
- * it.
+ * @throws ValidationError for an option that the call does not have.
  */
 export function taken<T extends object>(call: CallName, options: T, key?: Key): T {
   const list: readonly string[] = CALLS[call];
@@ -251,8 +202,7 @@ export function taken<T extends object>(call: CallName, options: T, key?: Key): 
     const example = list.length === 0 ? "" : `, with fields such as ${list.slice(-3).join(", ")}`;
     throw new ValidationError("bad-parameter", `${call}() takes its options as an object${example}`);
   }
-  const isRead = READS.test(call);
-  if (!isRead || kindOf(call) !== "bucket" || "ifVersion" in options) refuseConditions(call, options, list);
+  refuseConditions(call, options, list);
   if (!isResultOf(key, options)) refuseSort(call, options, list);
   const hasMajority = isConsistent(call) || call === "transaction";
   if (hasMajority) refuseQuorums(options);
@@ -264,6 +214,6 @@ export function taken<T extends object>(call: CallName, options: T, key?: Key): 
   if (expires !== given) options = { ...options, expires };
   checkOwnOptions(options, list);
   const harmless = isResult(options) ? RESULT_FIELDS : hasMajority ? QUORUMS : undefined;
-  (isRead ? warnOfUnknown : refuseUnknown)(`${call}()`, options, list, harmless);
+  refuseUnknown(`${call}()`, options, list, harmless);
   return options;
 }

@@ -9,12 +9,6 @@ export class ClientState {
   readonly editors = new OpenEditors();
   readonly yjsBuckets = new YjsBuckets();
   /**
-   * A live query runs a program's function again when the keys that it watches change. If the function also reads other
-   * keys, its result can be stale, and the client warns. This has the pairs of the query's bucket and those keys'
-   * bucket that were already warned of, so that each pair gets only one warning.
-   */
-  readonly unfollowed = new Set<string>();
-  /**
    * The client's storage on the device (`LocalData`), for cached documents and unsent changes, if the client has the
    * option `offline`. Only `close` is declared here, because this layer must not import the offline code, and only has
    * to close that storage.

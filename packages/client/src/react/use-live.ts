@@ -2,7 +2,7 @@
  * The React hook `useLive`, which runs a function that reads from a bucket, and runs it again when the data changes.
  */
 import { useInsertionEffect, useMemo, useRef } from "react";
-import { warnOfUnknown } from "../options/known-options.js";
+import { refuseUnknown } from "../options/known-options.js";
 import type { LiveOptions, LiveSource } from "../calls/live.js";
 import type { KvorumError } from "../base/errors.js";
 import { placeOf, useStore } from "./use-store.js";
@@ -47,7 +47,7 @@ export function useLive<Source extends LiveSource, R>(
   options: UseLiveOptions = {},
 ): LiveState<R> {
   if (Array.isArray(options)) throw new TypeError("useLive takes its dependencies as an option: { deps: [...] }");
-  warnOfUnknown("useLive()", options, ["key", "prefix", "also", "deps", "keepPrevious"]);
+  refuseUnknown("useLive()", options, ["key", "prefix", "also", "deps", "keepPrevious"]);
   const { key, prefix, also: given = [], deps = [], keepPrevious } = options;
   if (!Array.isArray(given)) throw new TypeError("useLive takes further sources as a list: { also: [...] }");
   const also = given.filter((each): each is LiveSource => Boolean(each));

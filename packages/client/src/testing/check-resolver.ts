@@ -8,6 +8,7 @@ import { ConflictError } from "../base/errors.js";
 import type { Sibling } from "../base/results/read-result.js";
 import { same } from "../values/resolvers/canonical.js";
 import { newest, Undecided, type History, type Resolver } from "../values/resolvers/resolver.js";
+import { refuseUnlisted } from "../base/unknown-options.js";
 import { casesOf, type Arbitrary, type CheckOptions } from "./cases.js";
 
 export type { CheckOptions };
@@ -60,6 +61,7 @@ export async function checkResolver<T>(
   arbitraryOrSamples: Arbitrary<T> | readonly T[],
   options: CheckOptions = {},
 ): Promise<CheckReport> {
+  refuseUnlisted("checkResolver()", options, ["cases", "seed"]);
   const cases = await casesOf(arbitraryOrSamples, options, (triple) => brokenLaw(resolver, triple));
   if (cases.broken !== undefined) throw cases.broken;
   return { cases: cases.tried, laws };

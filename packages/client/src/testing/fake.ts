@@ -5,7 +5,7 @@
 import type { Bucket } from "../handles/bucket.js";
 import { msOf } from "../base/durations.js";
 import type { Resolved, Siblings } from "../calls/found.js";
-import { taken } from "../options/known-options.js";
+import { refuseUnknown, taken } from "../options/known-options.js";
 import { checkOptions } from "../options/option-check.js";
 import type { ClientDefaults } from "../options/buckets.js";
 import { ClientSession } from "../connection/client-session.js";
@@ -89,11 +89,12 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
     values: readonly T[],
     options?: { readonly ancestor?: T },
   ): Promise<void> {
+    refuseUnknown("injectConflict()", options ?? {}, ["ancestor"]);
     const bucket = target instanceof Documents ? target.bucket : target;
     const ancestor = options?.ancestor;
     const read = async (): Promise<string | null> => (await bucket.getSiblings(key))?.context ?? null;
     if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });
-    const context = ancestor === undefined ? null : await read();
+    const context = ancestor === undefined || values.length === 0 ? null : await read();
     for (const [at, value] of values.entries()) {
       // Pause, so that the timestamps differ. Siblings from the same millisecond are ordered by their dots, so the
       // speed of the machine would otherwise decide which is the newest.

@@ -27,6 +27,7 @@ import type {
   WriteResult,
 } from "../port/request-options.js";
 import type { ReadResult } from "../base/results/read-result.js";
+import { refuseUnlisted } from "../base/unknown-options.js";
 import { TransportAround } from "../port/around.js";
 import type {
   ChangePage,
@@ -88,6 +89,7 @@ export class FaultyTransport extends TransportAround {
   #faults: Pending[] = [];
 
   inject(fault: Fault): void {
+    refuseUnlisted("injectFailure()", fault, ["operation", "bucket", "key", "sort", "times", "how", "after"]);
     const { operation } = fault;
     // An unknown operation would match no request, so the test would pass without its failure ever happening.
     if (operation !== undefined && !OPERATIONS.includes(operation))

@@ -191,15 +191,11 @@ export class Declaration extends BucketKinds {
     this.#life = life;
     this.#refusal = refusal;
     if (config !== undefined) this.see(config);
-    if (!isFirst || config === undefined) return;
-    if (refusal !== undefined) warn("KVORUM_NOT_AS_DECLARED", refusal.message);
-    // Warn of each merge rule that the program declares, but for which the bucket applies another. Writes that change
-    // such a path fail, but reads are silently merged by the bucket's rule. So a program that only reads would
-    // otherwise never learn of it.
-    for (const { text } of this.disputes) warn("KVORUM_NOT_AS_DECLARED", text);
-    for (const [path, rule] of refusal === undefined ? Object.entries(partsIn(model, config, false).merge) : []) {
+    // A linked bucket takes its rules from the other site. Without a rule, concurrent changes show as a conflict.
+    if (!isFirst || config === undefined || refusal !== undefined) return;
+    for (const [path, rule] of Object.entries(partsIn(model, config, false).merge)) {
       const declared = `the bucket ${bucket} is declared with the rule ${mergeRuleText(rule)} for ${path}`;
-      warn("KVORUM_NOT_AS_DECLARED", `${declared}, but a link gives it none`);
+      warn("KVORUM_LINK", `${declared}, but its link gives it none, so concurrent changes there are conflicts`);
     }
   }
 }

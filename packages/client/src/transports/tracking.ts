@@ -1,8 +1,4 @@
-/**
- * A live query runs a program's function again whenever the keys that it watches change. This transport tells the query
- * which reads that function makes, so that the client can warn of reads of other keys, whose changes the query would
- * miss (base/waits/read-tracking.ts).
- */
+/** Tells a live query which reads its function makes, so that it can watch them (base/waits/read-tracking.ts). */
 import { isWrite, type KeyPage, type Operation, type Transacted } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
 import type { CallOptions, GetOptions, TransactOptions } from "../port/request-options.js";
@@ -12,35 +8,38 @@ import { TransportAround } from "../port/around.js";
 import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "../port/transport.js";
 
 export class TrackingTransport extends TransportAround {
-  /**
-   * Reads a key. A live query runs a program's function again when the keys that it watches change. If such a function
-   * makes this read, it is reported to the query, which warns if it does not watch the key. The read that begins an
-   * update (it has `lostForMs`) is not reported, because updates from other code may share it.
-   */
+  /** The read that begins an update (it has `lostForMs`) is not reported, because updates from other code may share it. */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
-    return isTracking() && options.lostForMs === undefined ? tracked(reading, { bucket, ...itemKeyOf(key) }) : reading;
+    return isTracking() && options.lostForMs === undefined
+      ? tracked(reading, { transport: this, bucket, ...itemKeyOf(key) })
+      : reading;
   }
 
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     const running = this.inner.transact(operations, options);
-    return isTracking() && !operations.some(isWrite) ? tracked(running, ...operations) : running;
+    if (!isTracking() || operations.some(isWrite)) return running;
+    return tracked(running, ...operations.map(({ bucket, key, sort }) => ({ transport: this, bucket, key, sort })));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
-    return tracked(this.inner.listKeys(bucket, query, options), { bucket });
+    return tracked(this.inner.listKeys(bucket, query, options), { transport: this, bucket, prefix: query.prefix });
   }
 
   override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
-    return tracked(this.inner.listEntries(bucket, query, options), { bucket });
+    return tracked(this.inner.listEntries(bucket, query, options), { transport: this, bucket, prefix: query.prefix });
   }
 
   override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
-    return tracked(this.inner.range(bucket, key, query, options), { bucket, key });
+    return tracked(this.inner.range(bucket, key, query, options), { transport: this, bucket, key });
   }
 
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     const { key } = query;
-    return tracked(this.inner.find(bucket, query, options), key === undefined ? { bucket } : { bucket, key });
+    return tracked(this.inner.find(bucket, query, options), {
+      transport: this,
+      bucket,
+      ...(key !== undefined && { key }),
+    });
   }
 }

@@ -1,5 +1,6 @@
 /** Deletes a Yjs document, which is stored as many items (values with sort keys) under one key. */
 import type { Kvorum } from "@kvorum/client";
+import { refuseUnknown } from "@kvorum/client/internal";
 import { warnOf } from "./events.js";
 import { StoredDoc } from "./stored-doc.js";
 
@@ -20,8 +21,10 @@ export async function deleteDoc(
   kv: Kvorum<boolean>,
   bucket: string,
   key: string,
-  { signal }: DeleteDocOptions = {},
+  options: DeleteDocOptions = {},
 ): Promise<void> {
+  refuseUnknown("deleteDoc()", options, ["signal"]);
+  const { signal } = options;
   const stored = new StoredDoc(kv, bucket, key, warnOf);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   await stored.deleteAll(signal);

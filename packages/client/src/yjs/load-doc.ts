@@ -1,5 +1,6 @@
 /** Reads a Yjs document once, without watching it for changes. */
 import type { Kvorum } from "@kvorum/client";
+import { refuseUnknown } from "@kvorum/client/internal";
 import type * as Y from "yjs";
 import { warnOf } from "./events.js";
 import { startOf } from "./items.js";
@@ -28,8 +29,10 @@ export async function loadDoc(
   bucket: string,
   key: string,
   doc: Y.Doc,
-  { signal, onError = warnOf }: LoadDocOptions = {},
+  options: LoadDocOptions = {},
 ): Promise<Y.Doc> {
+  refuseUnknown("loadDoc()", options, ["signal", "onError"]);
+  const { signal, onError = warnOf } = options;
   checkDoc(doc);
   checkYjs(onError);
   const stored = new StoredDoc(kv, bucket, key, onError);

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Keeps a Y.Doc in sync with its stored updates, across any outage, until the provider is destroyed. */
 import { KvorumError, type Kvorum } from "@kvorum/client";
+import { refuseUnknown } from "@kvorum/client/internal";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { pageGuard } from "../base/platform/page-guard.js";
@@ -103,6 +104,7 @@ export class KvorumProvider implements AsyncDisposable {
    * provider makes it ordered (so that it supports range queries), provided that the token may configure it.
    */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
+    refuseUnknown("KvorumProvider", options, ["awareness", "connect", "readOnly", "askBeforeLeaving"]);
     checkDoc(doc);
     this.doc = doc;
     this.#isReadOnly = Boolean(options.readOnly);

@@ -1,6 +1,6 @@
 /** A program declares its rules and indexes where it opens a bucket (I1200, I1202, I1203). */
 // oxlint-disable typescript/no-explicit-any -- each case has a shape of its own
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { json, resolvers, type Documents } from "@kvorum/client";
 import { Kvorum, stackOver } from "../../src/handles/kvorum.js";
@@ -14,13 +14,6 @@ const byN = { paths: ["/n"] };
 const byTag = { paths: ["/tag"] };
 const merge = { "/n": "sum" } as const;
 const MODEL = { merge, indexes: { byN } };
-
-function warnings(): string[] {
-  const all: string[] = [];
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation((warning) => void all.push(String(warning)));
-  onTestFinished(() => spy.mockRestore());
-  return all;
-}
 
 /** Starts a node. The result starts a program, which may lack the permission to configure, and lists its requests for settings. */
 async function programs(): Promise<(mayConfigure?: boolean) => Kvorum & { readonly asked: string[] }> {
@@ -111,20 +104,17 @@ test("a program that opens its bucket for each request asks once, and later chan
   expect(kv.asked).toEqual(["read", "change"]);
 });
 
-test("I1202: the bucket's rule applies, and the client warns", async () => {
+test("I1202: a read is merged by the bucket's rule, as it is for every other reader", async () => {
   const kv = await fake();
-  const said = warnings();
   await kv.configure("b", { merge: { "/n": "max" } });
   const documents = kv.documents<{ n: number }>("b", { merge: { ...merge, "/m": "sum" } });
   await kv.injectConflict(kv.documents("b"), "k", [{ n: 3 }, { n: 2 }], { ancestor: { n: 1 } });
   expect((await documents.get("k"))?.value).toEqual({ n: 3 });
   expect((await kv.configuration("b")).merge).toEqual({ "/n": "max", "/m": "sum" });
-  expect(said).toEqual(["the bucket b is declared with the rule sum for /n, but its rule max applies"]);
 });
 
 test("I1737: writes that change a path with another rule than the declared one are refused, until it has that rule", async () => {
   const start = await programs();
-  warnings();
   const operator = start();
   await operator.configure("b", { merge: { "/n": "max", "/lines/*/qty": "newest" } });
   const first = { n: 5, tag: "a", lines: [{ id: 1, qty: 1 }] };
@@ -198,11 +188,9 @@ test.each(["documents", "consistentBucket"] as const)(
 
 test("without the permission, only the calls fail that need what is missing, until it is there", async () => {
   const start = await programs();
-  const said = warnings();
   const documents = start(false).documents("b", MODEL);
   const refused = { code: "forbidden", effect: "none", message: expect.stringContaining("configure permission") };
   expect(await documents.get("k")).toBeUndefined();
-  expect(said).toEqual([expect.stringContaining("cannot add the merge rule for /n, the index byN to the bucket b")]);
   expect(await rejection(documents.put("k", { n: 1 }))).toMatchObject(refused);
   await start().configure("b", { merge });
   await documents.put("k", { n: 1 });

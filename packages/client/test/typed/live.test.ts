@@ -1,4 +1,5 @@
 /** `live` and `documents.edit`, on the fake (I1090, I1091). */
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import {
@@ -12,6 +13,7 @@ import {
   type Key,
 } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
+import { TrackingTransport } from "../../src/transports/tracking.js";
 
 /** These tests still run on the fake itself. */
 const NO_GRANTS = "in the project url-unit, the node has no access control";
@@ -150,10 +152,23 @@ describe("a live query that reads several buckets", () => {
   };
   const numbers = () => kv.documents<number>(`numbers-${++keys}`);
 
-  function warnings(): () => string[] {
-    const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  /** Waits for the result `expected`. A query may yield others on its way there. */
+  async function reaches(results: AsyncGenerator<{ value: unknown }, void>, expected: unknown): Promise<void> {
+    let last: unknown;
+    await until(async () => {
+      if (!isDeepStrictEqual(last, expected)) last = (await next(results)).value;
+      expect(last).toEqual(expected);
+    });
+  }
+
+  /** Notes the watch requests that are pending, each as `bucket/key` or `bucket/prefix*`. */
+  function watched(): () => string[] {
+    const spy = vi.spyOn(TrackingTransport.prototype, "watch");
     onTestFinished(() => spy.mockRestore());
-    return () => spy.mock.calls.map(([text]) => String(text)).filter((text) => text.includes("live query"));
+    return () => {
+      const open = spy.mock.calls.filter(([, { signal }]) => !signal?.aborted);
+      return [...new Set(open.map(([{ bucket, key, prefix }]) => `${bucket}/${key || `${prefix}*`}`))].sort();
+    };
   }
 
   describe.each(Object.entries(kinds))("%s", (_, open) => {
@@ -163,70 +178,81 @@ describe("a live query that reads several buckets", () => {
       return { own, other, read: async () => [(await own.get("k"))?.value, (await other.get("k"))?.value] };
     }
 
-    test("I1493: it follows what also names", async () => {
+    test.each([true, false])("I1493: it follows another bucket that it reads (named in also: %s)", async (isNamed) => {
       const { own, other, read } = both();
-      const warned = warnings();
-      const results = own.live(read, { key: "k", also: [other] });
+      const results = own.live(read, { key: "k", also: isNamed ? [other] : [] });
       expect((await next(results)).value).toEqual([undefined, undefined]);
       for (const n of [1, 2]) {
-        await own.put("k", n);
-        expect((await next(results)).value).toEqual([n, n - 1 || undefined]);
         await other.put("k", n);
-        expect((await next(results)).value).toEqual([n, n]);
+        await reaches(results, [n - 1 || undefined, n]);
+        await own.put("k", n);
+        await reaches(results, [n, n]);
       }
       await results.return();
-      expect(warned()).toEqual([]);
-    });
-
-    test("I1493: it warns once of another read", async () => {
-      const { own, read } = both();
-      const warned = warnings();
-      const results = own.live(read);
-      await next(results);
-      expect(warned()).toEqual([expect.stringMatching(/of numbers-\d+ reads other-.* option also/)]);
-      await own.put("k", 1);
-      await next(results);
-      await next(own.live(read));
-      expect(warned()).toHaveLength(1);
     });
   });
 
-  test("I1493: it warns of lists, of transactions, of other keys, and after a long list", async () => {
+  test("I1493: it follows lists, transactions, other keys, and reads after a timer", async () => {
     const items = kv.documents<number>("long", { ordered: true });
-    const warned = warnings();
-    const ada = items.collection("ada");
-    await ada.putMany(Array.from({ length: 100 }, (_, value) => ({ sort: `${value}`, value })));
-    const reads = [
-      () => numbers().entries().toArray(),
-      () => numbers().keys().next(),
-      () => numbers().getMany(["a", "b"]),
-      () => kv.transaction((tx) => tx.get(kinds["consistent bucket"]("in-transaction"), "k")),
-      () => items.collection("bob").range().toArray(),
-    ];
-    for (const [at, read] of reads.entries()) {
-      await next(ada.live(() => ada.range().toArray().then<unknown>(read)));
-      expect(warned()).toHaveLength(at + 1);
+    const [listed, many, late] = [1, 2, 3].map(numbers) as Documents<number>[];
+    const strong = kinds["consistent bucket"]("in-transaction");
+    const cases = [
+      [listed, async () => (await listed.entries().toArray())[0]?.value],
+      [many, async () => (await many.getMany(["j", "k"]))[1].found?.value],
+      [strong, () => kv.transaction((tx) => tx.get(strong, "k"))],
+      [items.collection("bob"), async () => (await items.collection("bob").range().toArray())[0]?.value],
+      [late, async () => (await new Promise((resolve) => setTimeout(resolve, 1)).then(() => late.get("k")))?.value],
+    ] as const;
+    for (const [place, read] of cases) {
+      const results = items.collection("ada").live(read);
+      await next(results);
+      await place.put("k", 7);
+      await reaches(results, 7);
+      await results.return();
     }
   });
 
-  test("I1493: the reads of other code, and of the loop's body, give no warning", async () => {
+  test("I1493: it watches only what its latest run has read, and many keys by their common prefix", async () => {
+    const posts = kv.documents<string[]>("posts");
+    const users = kv.documents<number>("users");
+    const watches = watched();
+    const results = posts.live(async () => (await users.getMany((await posts.get("p"))?.value ?? [])).length);
+    const many = Array.from({ length: 70 }, (_, at) => `team/${at}`);
+    for (const [names, expected] of [
+      [
+        ["a", "b"],
+        ["users/a", "users/b"],
+      ],
+      [["b"], ["users/b"]],
+      [many, ["users/team/*"]],
+    ]) {
+      await posts.put("p", names);
+      await reaches(results, names.length);
+      const waiting = next(results);
+      await until(() => expect(watches()).toEqual(["posts/*", ...expected]));
+      await posts.put("p", [...names, ...names]);
+      await waiting;
+    }
+    await results.return();
+    expect(watches()).toEqual([]);
+  });
+
+  test("I1493: it does not follow the reads of other code, or of the loop's body", async () => {
     const own = numbers();
     const busy = numbers();
-    const warned = warnings();
+    const watches = watched();
     const stop = new AbortController();
     const others = Array.from({ length: 4 }, async () => {
       while (!stop.signal.aborted) await busy.get("k").then(() => new Promise(setImmediate));
     });
-    const second = busy.live(() => busy.get("k"));
     for await (const { value } of own.live(() => own.get("other").then(() => own.get("k")))) {
+      expect(watches()).toEqual([`${own.bucket.name}/*`]);
       if (value?.value === 20) break;
       await busy.get("k");
-      const n = (value?.value ?? 0) + 1;
-      await Promise.all([own.put("k", n), busy.put("k", n), next(second)]);
+      await own.put("k", (value?.value ?? 0) + 1);
     }
     stop.abort();
     await Promise.all(others);
-    expect(warned()).toEqual([]);
   });
 
   test("a refusal of a further bucket ends it, and so does a mistake in also", async ({ skip }) => {

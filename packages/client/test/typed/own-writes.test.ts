@@ -61,24 +61,63 @@ describe("a put without a context", () => {
     await texts(one).put("blind", "a");
     expect((await texts(one).put("blind", "b", { context: null })).siblings).toBe(2);
   });
+});
 
-  test("warns once if the program has read the key before, but not after an update", async () => {
-    const client = Client.over(node, {});
-    const warned = (): string[] => told("KVORUM_READ_THEN_PUT").filter((words) => words.includes("counted"));
-    await texts(client).update("counted", () => "1");
-    await texts(client).put("counted", "2");
-    expect(warned()).toEqual([]);
-    await texts(client).get("counted");
-    for (const value of ["3", "4"]) await texts(client).put("counted", value);
-    const [words, again] = warned();
-    expect([words, again]).toEqual([expect.stringMatching(/^texts\/counted .*update\(\)/), undefined]);
+describe("I2601: a put without a context that follows a read", () => {
+  const carts = () => one.bucket("carts", { codec: json<string[]>(), resolve: resolvers.union<string>() });
+  const itemsOf = async (key: string) => (await carts().get(key))?.value ?? [];
+  const itemsLater = (key: string) => Promise.resolve().then(() => itemsOf(key));
+
+  test.each([
+    ["in its own flow", itemsOf],
+    ["in a function that awaits first", itemsLater],
+  ])("keeps what other requests have written since, if it has read %s", async (name, read) => {
+    for (const before of [[], ["old"]]) {
+      const key = `${name} ${before.length}`;
+      if (before.length > 0) await carts().put(key, before);
+      const items = Array.from({ length: 20 }, (_, at) => `item ${at}`);
+      await Promise.all(items.map(async (item) => carts().put(key, [...(await read(key)), item])));
+      expect((await carts().get(key))?.value.toSorted()).toEqual([...before, ...items].toSorted());
+      expect((await carts().put(key, await read(key))).siblings).toBe(1);
+    }
   });
 
-  test("warns also if the key had no value when it was read", async () => {
-    const client = Client.over(node, {});
-    await Promise.all([texts(client).get("unborn"), texts(client).get("unborn")]);
-    for (const value of ["1", "1"]) await texts(client).put("unborn", value);
-    expect(told("KVORUM_READ_THEN_PUT").filter((words) => words.includes("texts/unborn"))).toHaveLength(1);
+  test("keeps both changes if one function reads twice and then writes twice", async () => {
+    const first = await itemsOf("twice");
+    const second = await itemsOf("twice");
+    await carts().put("twice", [...first, "a"]);
+    await carts().put("twice", [...second, "b"]);
+    expect((await itemsOf("twice")).toSorted()).toEqual(["a", "b"]);
+  });
+
+  test("keeps the writes and updates of requests that begin and end while it is slow", async () => {
+    const request = async (item: string, slow?: Promise<void>) => {
+      const items = await itemsOf("slow");
+      await slow;
+      await carts().put("slow", [...items, item]);
+      await itemsOf("slow");
+    };
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const slow = request("a", promise);
+    await request("b");
+    await request("c");
+    await carts().update("slow", (items = []) => [...items, "d"]);
+    resolve();
+    await slow;
+    expect((await itemsOf("slow")).toSorted()).toEqual(["a", "b", "c", "d"]);
+  });
+
+  test.each(["rw", "rrw", "rwr", "rrwrww", "rdw", "cw"])("leaves one version in a loop of %s", async (key) => {
+    const steps = {
+      r: () => carts().get(key),
+      w: () => carts().put(key, ["w"]),
+      d: () => carts().delete(key),
+      c: async () => carts().put(key, ["c"], { context: (await carts().get(key))?.context }),
+    };
+    for (let round = 0; round < 30; round++) {
+      for (const step of key) await steps[step]();
+      expect((await other.bucket("carts", { codec: json() }).get(key))?.siblings).toHaveLength(1);
+    }
   });
 });
 

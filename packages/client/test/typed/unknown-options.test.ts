@@ -1,17 +1,8 @@
-/** Options that plain JavaScript passes, and that a call does not have: a write fails, and most reads only warn. */
+/** Options that plain JavaScript passes, and that a call does not have: every call fails. */
 // oxlint-disable typescript/no-explicit-any -- the calls are wrong on purpose
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { json, resolvers, text } from "@kvorum/client";
 import { collect, fake, rejection } from "./support.js";
-
-let warnings: string[];
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, "emitWarning").mockImplementation((warning, about) => {
-    if ((about as { code?: string }).code === "KVORUM_UNKNOWN_OPTION") warnings.push(String(warning));
-  });
-});
-afterEach(() => void vi.restoreAllMocks());
 
 const strings = { codec: text(), resolve: resolvers.max<string>() };
 
@@ -49,7 +40,7 @@ test("a result serves as the options of a write, for its context", async () => {
   await expect(bucket.put("k", "w", item)).rejects.toThrow("no option sort");
   await expect(items.delete("s", { ...(item as object), tll: 1 } as object)).rejects.toThrow("no option tll");
   await items.delete("s", item as object);
-  expect([await items.get("s"), warnings]).toEqual([undefined, []]);
+  expect(await items.get("s")).toBeUndefined();
 });
 
 test("a bucket's ttl is the default of what it writes", async () => {
@@ -66,7 +57,6 @@ test("a bucket's ttl is the default of what it writes", async () => {
   await bucket.delete("gone");
   const keys = ["put", "new", "stays", "moment", "many", "own"];
   expect(await Promise.all(keys.map(secondsOf))).toEqual([600, 600, undefined, 6000, 600, 1200]);
-  expect(warnings).toEqual([]);
 });
 
 const refusal = (words: string) => ({ code: "bad-parameter", message: expect.stringContaining(words) });
@@ -123,7 +113,7 @@ test.each([
   ];
   for (const call of others)
     await expect((async () => call())(), String(call)).rejects.toMatchObject(refusal(Object.keys(wrong)[0]!));
-  expect([(await strong.get("k")).value, warnings]).toEqual([{ n: 1 }, []]);
+  expect((await strong.get("k")).value).toEqual({ n: 1 });
 });
 
 test("I1735: a write refuses a number or a context in place of its options, and a condition that is no flag", async () => {
@@ -166,15 +156,63 @@ test("limit ends a list, also across pages", async () => {
   await expect(count({ limit: "few" })).rejects.toMatchObject(refusal("limit is a number"));
 });
 
-test("a read warns once of an unknown option, unless the option would have changed its result", async () => {
+test("I1735: every read refuses an unknown option", async () => {
+  const kv: any = await fake();
+  const wrong = { tenant: "zeta" };
+  const model = { ordered: true, indexes: { all: { paths: ["/n"] }, own: { paths: ["/n"], local: true } } };
+  const plain = kv.bucket("plain", { codec: json(), ordered: true });
+  const calls = [
+    () => kv.configuration("plain", wrong),
+    () => kv.conflicts(wrong),
+    () => kv.transaction((tx: any) => tx.get(kv.consistentBucket("strong", { codec: json(), ...model }), "k", wrong)),
+    () => kv.injectFailure({ how: "timeout", ...wrong }),
+    () => kv.injectConflict(plain, "k", [1], wrong),
+  ];
+  for (const bucket of [
+    plain,
+    kv.documents("docs", model),
+    kv.consistentBucket("strong", { codec: json(), ...model }),
+  ]) {
+    const items = bucket.collection("c");
+    for (const place of [bucket, items]) {
+      const index = place === items ? "own" : "all";
+      const reads = {
+        get: ["k"],
+        getSiblings: ["k"],
+        getMany: [["k"]],
+        keys: [],
+        entries: [],
+        range: [],
+        conflicts: [],
+        watch: [],
+        live: [() => 1],
+        find: [index],
+        count: bucket === plain ? [] : [index],
+      };
+      for (const [name, given] of Object.entries(reads))
+        if (name in place) calls.push(Object.assign(() => place[name](...given, wrong), { toString: () => name }));
+    }
+    calls.push(() => items.count(wrong));
+    await expect((async () => items.watch({ key: "other" }).next())()).rejects.toMatchObject(refusal("option key"));
+  }
+  for (const call of calls) {
+    const first = async () => {
+      const result = await call();
+      return result?.next ? result.next() : result;
+    };
+    const error = await first().then(
+      (outcomes) => outcomes?.[0]?.error,
+      (thrown: unknown) => thrown,
+    );
+    expect(error, String(call)).toMatchObject(refusal("tenant"));
+  }
+});
+
+test("the refusal of a read suggests what was meant, and an undefined option is none", async () => {
   const bucket = (await fake()).bucket("b", strings);
   await bucket.put("a", "v", { nothing: undefined } as object);
-  for (const _ of "12") expect(await bucket.get("a", { tiemout: 5, prefix: "a" } as object)).toBeDefined();
-  expect(await collect(bucket.keys({ ttl: 60 } as object))).toEqual(["a"]);
-  expect(warnings.slice(0, 2)).toEqual([
-    "get() ignores tiemout; did you mean timeout?",
-    "get() ignores prefix; did you mean to give it to keys() or entries() or range() or watch() or subscribe() or count() or live()?",
-  ]);
+  expect(await bucket.get("a", { nothing: undefined } as object)).toBeDefined();
+  await expect(bucket.get("a", { tiemout: 5 } as object)).rejects.toMatchObject(refusal("did you mean timeout?"));
   await expect(collect(bucket.keys({ startsWith: "b" } as object))).rejects.toMatchObject(refusal("mean prefix?"));
   await expect(collect(bucket.keys({ start: "b" } as object))).rejects.toMatchObject(refusal("give it to range()"));
   await expect(bucket.get("a", { consistent: true } as object)).rejects.toMatchObject(refusal("did you mean r?"));

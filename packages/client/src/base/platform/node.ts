@@ -3,6 +3,7 @@
  * sockets. web.ts has the same exports for browsers and edge workers, and `imports` in package.json chooses between the
  * two.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
 import * as crypto from "node:crypto";
 import { tracingChannel } from "node:diagnostics_channel";
 // Import `performance`, because the global of that name is a getter, which costs as much as reading the time.
@@ -10,7 +11,7 @@ import { performance } from "node:perf_hooks";
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 import { inspect } from "node:util";
 import xxhash from "xxhash-wasm";
-import type { Hash64, Tracer } from "./types.js";
+import type { FlowStorage, Hash64, Tracer } from "./types.js";
 
 export { randomUUID } from "node:crypto";
 export { isDeepStrictEqual } from "node:util";
@@ -31,6 +32,10 @@ export const realTime = {
   clearInterval,
   setImmediate,
 };
+
+export function flowStorage<T>(): FlowStorage<T> {
+  return new AsyncLocalStorage<T>();
+}
 
 /** Calls `run` in a later phase of the event loop, after the sockets that have data ready have been read. */
 export function nextTurn(run: () => void): void {

@@ -13,6 +13,13 @@ export interface Tracer<Context> {
   readonly trace: <T>(run: () => Promise<T>, context: Context) => Promise<T>;
 }
 
+/** Holds a value for the current chain of calls and awaits. It is the part of `AsyncLocalStorage` that the client uses. */
+export interface FlowStorage<T> {
+  getStore(): T | undefined;
+  enterWith(value: T): void;
+  run<R>(value: T, work: () => R): R;
+}
+
 export type OpenPeerSocket = (target: { readonly host: string; readonly port: number }) => FrameSocket;
 export type OpenWebSocket = (url: string, protocol: string) => StandardWebSocket;
 

@@ -10,7 +10,7 @@ import type { OfflineStore } from "../offline-store.js";
 import type { TlsOptions } from "../tls/tls-options.js";
 import { globalWebSockets } from "./global-web-sockets.js";
 import { inFull } from "./in-full.js";
-import type { Hash64, OpenPeerSocket, OpenWebSocket, Tracer } from "./types.js";
+import type { FlowStorage, Hash64, OpenPeerSocket, OpenWebSocket, Tracer } from "./types.js";
 import { xxh64 } from "./xxh64.js";
 
 export { encodeBase64url as base64url, inFull };
@@ -82,6 +82,11 @@ export function hmacSha256(key: string, text: string): Uint8Array {
 
 export function loadHash64(): Promise<Hash64> {
   return Promise.resolve(xxh64);
+}
+
+/** Returns a storage that holds nothing, because browsers lack Node's `AsyncLocalStorage`. */
+export function flowStorage<T>(): FlowStorage<T> {
+  return { getStore: () => undefined, enterWith: () => {}, run: (_, work) => work() };
 }
 
 export function warn(code: string, text: string): void {

@@ -1,33 +1,29 @@
 /**
- * Detects which reads a live query's function makes, so that the client can warn of reads that the query does not watch
- * (I1493).
+ * Detects which reads a live query's function makes, so that the query can watch them (I1493).
  *
- * Browsers have no `AsyncLocalStorage`, so this uses the event loop. The function is started in a task of its own, and
- * each response is delivered to it in another such task. Whatever runs in the microtasks of these tasks must be part of
- * the function, so concurrent reads of other code are not attributed to it. Once the function has awaited anything
- * else, such as a timer, its reads go unnoticed.
+ * On a server, `AsyncLocalStorage` tells. Browsers lack that, so this also uses the event loop. The function is started
+ * in a task of its own, and each response is delivered to it in another such task. Whatever runs in the microtasks of
+ * these tasks must be part of the function, so concurrent reads of other code are not attributed to it. In a browser,
+ * its reads go unnoticed once it has awaited anything else, such as a timer.
  */
-import { nextTurn } from "#platform";
+import { flowStorage, nextTurn } from "#platform";
 import type { ItemKey } from "../key.js";
 
 /**
- * What one request of a live query's function reads. The query warns if it does not watch that data. A list of a whole
- * bucket has no `key`, and a range query has no `sort`.
+ * What one request of a live query's function has read, and through which transport. A range query has no `sort`, a
+ * list of keys has only a `prefix`, and a find in a whole bucket has none of the three.
  */
-export type Read = { readonly bucket: string } & Partial<ItemKey>;
+export type Read = { readonly transport: object; readonly bucket: string; readonly prefix?: string } & Partial<ItemKey>;
 
 /**
- * A live query warns if its function reads data that the query does not watch. To tell which reads are the function's,
- * it resumes the function in an event loop task of its own, and counts each read in that task's first `MICROTASKS_MAX`
- * microtasks as such. A count is needed because no event marks the end of a task. Later reads cause no warning.
+ * Each read in the first this many microtasks of a task in which a live query's function resumes counts as a read of
+ * that function. A count is needed because no event marks the end of a task.
  */
 const MICROTASKS_MAX = 4_000;
 
-/**
- * The execution of a live query's function to which the event loop's current task belongs, if any. Reads that start now
- * are reported to it, so that the query can warn of reads of data that it does not watch.
- */
+/** The execution of a live query's function to which the event loop's current task belongs, if any. */
 let current: Run | undefined;
+const runs = flowStorage<Run>();
 
 class Run {
   isOver = false;
@@ -43,7 +39,7 @@ class Run {
   /**
    * Returns a promise with the outcome of `work`, a request of a live query's function. The promise settles in a new
    * task of the event loop, in which only that function continues. So the reads that start in that task are known to be
-   * the function's, and can be checked against the data that the query watches.
+   * the function's.
    */
   resumeAfter<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve) => {
@@ -66,16 +62,12 @@ async function runTaskOf(run: Run): Promise<void> {
   current = undefined;
 }
 
-/**
- * Runs `work`, a live query's function, and calls `onRead` for the reads that it makes through a client, so that the
- * query can warn of data that it does not watch. Once `work` has awaited anything other than a client's request, such
- * as a timer, its further reads go unnoticed.
- */
+/** Runs `work`, a live query's function, and calls `onRead` for each read of a client that succeeds in it. */
 export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (read: Read) => void): Promise<R> {
   const run = new Run(onRead);
   await run.resumeAfter(Promise.resolve());
   try {
-    return await work();
+    return await runs.run(run, work);
   } finally {
     run.isOver = true;
     if (current === run) current = undefined;
@@ -83,16 +75,20 @@ export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (r
 }
 
 export function isTracking(): boolean {
-  return current !== undefined;
+  return (runs.getStore() ?? current)?.isOver === false;
 }
 
 /**
  * Wraps the promise of a request (`work`), and returns it unchanged unless a live query's function has made that
- * request. In that case, this reports `reads`, the data that the request reads, to the query, which warns of data that
- * it does not watch. The returned promise then also lets the function's next reads be detected.
+ * request. In that case, this reports `reads`, the data that the request reads, to the query. A request that fails is
+ * not reported, because the function may expect that, as for a key that it may not read, and a watch would fail too.
  */
 export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
-  if (current === undefined) return work;
-  for (const read of reads) current.onRead(read);
-  return current.resumeAfter(work);
+  const run = runs.getStore() ?? current;
+  if (run === undefined || run.isOver) return work;
+  const reported = work.then((result) => {
+    for (const read of reads) run.onRead(read);
+    return result;
+  });
+  return run === current ? run.resumeAfter(reported) : reported;
 }
