@@ -41,6 +41,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import { decodeState, encodeState, liveAt, peekLive, peekSiblings, stateLayout } from "../../versions/state-codec.js";
 import { decodeVector } from "../../versions/vector-codec.js";
 import type { VersionVector } from "../../versions/version-vector.js";
+import { isVoid } from "../../versions/void-purge.js";
 import { NO_VERSIONS, type StateSummary } from "./partition-stats.js";
 import { SealedContexts } from "./sealed-contexts.js";
 
@@ -250,6 +251,11 @@ export class States {
     const mayConflict = values > 1 || (values === 1 && peekSiblings(reader) > 1);
     if (values === 1 && expiries.length === 0 && !mayConflict) return ONE_VALUE;
     return { valued: values, expiries, mayConflict, versions: NO_VERSIONS };
+  }
+
+  /** Whether the key has only been purged, and has never had a value. */
+  isVoid(body: Uint8Array): boolean {
+    return this.outline(body).valued === 0 && isVoid(this.decode(body));
   }
 
   /**

@@ -28,7 +28,7 @@ export interface OwnChangesOptions {
   readonly environment: Environment;
   readonly scope: Scope;
   readonly storage: Pick<Storage, "apply">;
-  readonly states: Pick<States, "outline">;
+  readonly states: Pick<States, "outline" | "isVoid">;
   readonly peers: Pick<Peers, "tell">;
   /** Identifies this node's current run, by the number of times it has started. */
   readonly boot: number;
@@ -108,6 +108,7 @@ export class OwnChanges {
   noting({ id }: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored): Stored {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
+    if (!isRegisterBody(body) && this.#options.states.isVoid(body)) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
     // After a write, this member does two things for watchers: it creates a change notification, and it notes when the
     // new value expires, so that watchers learn of the expiry too. `about` is what the notification will say: the new

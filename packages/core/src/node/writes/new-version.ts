@@ -11,10 +11,11 @@ import { expiryAt, STAYS } from "../../base/ttl.js";
 import { unionOfContexts, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type KeyState } from "../../versions/key-state.js";
 import { merge } from "../../versions/merge.js";
-import { isEarlierOfClient } from "../../versions/operation.js";
+import { isEarlierOfClient, purgeScopeOf } from "../../versions/operation.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { operationsMissing } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
+import { contentTypeOfPurge } from "../../versions/void-purge.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
 import type { FastWrite } from "../fast-path/fast-writes.js";
 import { timedWriteRefusal, wrongClockRefusal } from "../plans/clock-check.js";
@@ -75,7 +76,7 @@ export class NewVersions {
   createFast(order: WriteOrder<VersionPlan>): FastWrite | undefined {
     const { fastWrites, placements } = this.node;
     const { request, context, plan } = order;
-    if (fastWrites === undefined || !placements.isOwner(request.key.partition)) return undefined;
+    if (fastWrites === undefined || isPurge(plan) || !placements.isOwner(request.key.partition)) return undefined;
     const expiry = this.#expiryOf(order);
     if (!expiry.ok) return undefined;
     const extend = hasExtension(order) ? extensionOf.bind(undefined, this.node, order) : undefined;
@@ -84,6 +85,10 @@ export class NewVersions {
 
   /** Creates the version of a put or a delete in `own`, this node's copy of the key. */
   createFor(put: Put, own: OwnCopy): Outcome<Decided> {
+    if (isPurge(put.plan)) {
+      const contentType = contentTypeOfPurge([own.state, put.fetched?.state ?? EMPTY_STATE], put.context);
+      put.plan = { ...put.plan, contentType };
+    }
     const created = this.create(put, own.state, own, { fetched: put.fetched?.operations });
     const isDelete = put.plan.value === undefined;
     return created.ok && isDelete ? ok(this.#withDiscarding(put, own.state, created.value)) : created;
@@ -254,4 +259,8 @@ function contextWithOwn({ plan, context }: WriteOrder<VersionPlan>, { siblings }
       seen = unionOfContexts(seen, { vector: earlier.clock, stamp: earlier.stamp });
   }
   return seen;
+}
+
+function isPurge({ value, operation }: VersionPlan): boolean {
+  return value === undefined && purgeScopeOf(operation) !== undefined;
 }
