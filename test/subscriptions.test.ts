@@ -92,6 +92,21 @@ test("over HTTP, any node takes a worker's requests, and the change of a silent 
   expect([(await http(1).delete(path)).status, (await http(2).delete(path)).status]).toEqual([204, 404]);
 });
 
+test("I2750: a handler that blocks past its lease finishes its change, and so does a late report over HTTP", async () => {
+  const bucket = (await client()).documents("slow");
+  const path = "/v1/subscriptions/slow/late";
+  await bucket.put("k", 1);
+  await http().send("PUT", path);
+  const { ticket } = await until("a change", async () => jsonOf(await send("POST", `${path}/changes`)).changes?.[0]);
+  const block = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 11_000);
+  const isDone = async (seen: string[]) =>
+    seen.length > 1 || (seen.length > 0 && (await statusOf("slow")).backlog === 0);
+  expect(await work(bucket, isDone, block)).toEqual(["k"]);
+  const report = { done: [ticket], limit: 0 };
+  await until("the report", async () => (await send("POST", `${path}/changes`, report)).status === 200);
+  await until("no backlog", async () => /late +\w+ +0 /.test(await cli("subscriptions slow")));
+}, 300_000);
+
 test("after a kill of all nodes, a worker gets the 100 changes that it lacks, and not the other keys", async () => {
   const bucket = (await client()).documents("large");
   await bucket.putMany(keys(2_000).map((key) => ({ key, value: 1 })));
@@ -125,6 +140,9 @@ test("a failing key shows on the command line, in the metrics and in the console
   await opened.page.getByText("no such <i>mailbox</i>").waitFor();
   await opened.picture("subscriptions");
   await opened.check();
+
+  await cli("delete orders <b>bad</b> --purge");
+  expect(await cli("subscriptions orders")).not.toContain("mailbox");
 
   await cli("subscriptions orders --delete job");
   expect(await cli("subscriptions orders")).toBe("");

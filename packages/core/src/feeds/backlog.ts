@@ -134,6 +134,8 @@ export interface BatchRule {
   readonly askedBytes: number;
   /** The most keys in the batch, if that is fewer than `batchKeysMax`. */
   readonly keys?: number;
+  /** Selects the keys that the batch may have. */
+  readonly only?: (key: WaitingKey) => boolean;
 }
 
 /** The bytes that each key takes in a link's `offer` message in addition to its id, for its digest and size. */
@@ -170,6 +172,8 @@ export class Backlog {
   #known = [new Set<bigint>(), new Set<bigint>()] as const;
   keysMax: number = feedLimits.backlogKeysMax;
   readonly #isRefusal: (problem: string) => boolean;
+  /** Called with each key that a feed adds to the backlog. */
+  onAdded: (key: WaitingKey) => void = () => {};
 
   constructor({ isExclusive = false, isRefusal = () => false }: BacklogOptions = {}) {
     this.#crossingNames = isExclusive ? new Set() : undefined;
@@ -186,6 +190,11 @@ export class Backlog {
 
   get keys(): WaitingKey[] {
     return [...this.#crossing, ...this.#waiting.values()];
+  }
+
+  /** Returns the key if it is waiting, and not crossing. */
+  find(id: Uint8Array): WaitingKey | undefined {
+    return this.#waiting.get(nameOf(id));
   }
 
   /**
@@ -209,9 +218,8 @@ export class Backlog {
     for (const [at, { number, id, digest, bytes }] of entries.entries()) {
       if (this.isKnown(digest) || (feed.resumed.spans !== undefined && hasPassed(feed.resumed, number))) continue;
       page.open++;
-      const name = String.fromCharCode.apply(undefined, id as unknown as number[]);
       this.#put({
-        name,
+        name: nameOf(id),
         id: id.slice(),
         bytes,
         namings: [{ feed, page, number, digest, after: entries[at - 1]?.number ?? reached }],
@@ -232,6 +240,7 @@ export class Backlog {
     let bytes = 0;
     let askedBytes = 0;
     for (const key of this.#due(nowMs)) {
+      if (rule.only?.(key) === false) continue;
       const isLarge = key.bytes > rule.stateBytes;
       const more = key.bytes + offerBytesOf(key);
       key.isAsked = isLarge || (bytes > 0 && bytes + more > rule.bytes);
@@ -333,7 +342,10 @@ export class Backlog {
 
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
-    if (known === undefined) return void this.#waiting.set(key.name, key);
+    if (known === undefined) {
+      this.#waiting.set(key.name, key);
+      return this.onAdded(key);
+    }
     // The key is in the backlog already, and a change feed has listed it again with a size for its state. That size
     // decides which batch the state fits into. Normally keep the larger size, because the merge of the owners' copies
     // may be larger than the copy that was listed last. But take the new size if the key was written again, or if
@@ -380,4 +392,8 @@ export function isFailing({ failures, isRefused }: WaitingKey): boolean {
 
 export function offerBytesOf({ id }: WaitingKey): number {
   return id.length + OFFERED_BYTES;
+}
+
+function nameOf(id: Uint8Array): string {
+  return String.fromCharCode.apply(undefined, id as unknown as number[]);
 }

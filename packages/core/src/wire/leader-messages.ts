@@ -34,7 +34,7 @@ const place = fields({
 });
 export type Place = ValueOf<typeof place>;
 
-const status = fields({
+export const statusCounts = {
   ...inPass,
   /** The member's share of the backlog, in thousandths of a key. */
   backlog: uvarint,
@@ -44,7 +44,14 @@ const status = fields({
   /** Whether the member would end the subscription for that. */
   isAbandoned: flag,
   failures,
-});
+};
+
+/** All keys of the member's share of a backlog, with the last number that its feed had when they were counted. */
+const waiting = fields({ end: feedNumber, keys: list(fields({ id: blob, number: feedNumber })) });
+export type Waiting = ValueOf<typeof waiting>;
+
+/** `waiting` is left out if there are many keys, or if the count is old. */
+const status = fields({ ...statusCounts, waiting: optional(waiting) });
 export type MemberStatus = ValueOf<typeof status>;
 
 export const leaderMessages = declared({
@@ -60,7 +67,7 @@ export const leaderMessages = declared({
         run: u32,
         /**
          * - `read`: return the entries of the feed after the number `after`, and wait a while if there are none.
-         * - `save`: store the one cursor in `cursors`, and `failures`.
+         * - `save`: store the one cursor in `cursors`, and `failures`, which know of the feed up to `after`.
          * - `resign`: save, and accept another leader after `graceMs`.
          */
         step: oneOf(["read", "save", "resign"]),
@@ -110,7 +117,12 @@ export const leaderMessages = declared({
   "feed-places-said": reply({ number: 187, size: "list", ...fields({ places: list(place) }) }),
   /** Asks for the member's part in the status of a bucket's subscriptions, or of all if `bucket` is empty. */
   "subscription-status": request({ number: 188, size: "small", carries: "no-state", ...fields({ bucket: string }) }),
-  "subscription-status-said": reply({ number: 189, size: "any", ...fields({ statuses: list(status) }) }),
+  "subscription-status-said": reply({
+    number: 189,
+    size: "any",
+    ...fields({ statuses: list(status) }),
+    check: ({ statuses }, valid) => valid.each(statuses, (each) => each.waiting && valid.ids(each.waiting.keys)),
+  }),
 });
 
 export type Lead = ValueOf<typeof leaderMessages.lead>;

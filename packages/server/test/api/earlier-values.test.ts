@@ -164,6 +164,11 @@ function readersOf(key: string): Record<string, () => Promise<string>> {
     range: (people) => all(people.collection(key).range()),
     find: (people) => all(people.find("byKey", { equal: [key] })),
     watch: (people) => untilChange(key, people.watch({ key })),
+    subscribe: async (people) => {
+      const stop = new AbortController();
+      await people.subscribe("reader", () => stop.abort(), { key, signal: stop.signal });
+      await people.unsubscribe("reader");
+    },
   };
   const readers: ReturnType<typeof readersOf> = {};
   for (const [way, seed] of Object.entries({ TCP: node.address as string, WebSocket: url }))
@@ -191,6 +196,16 @@ function readersOf(key: string): Record<string, () => Promise<string>> {
     }
     return text;
   };
+  for (const query of ["", "?siblings=document"])
+    readers[`a subscription over HTTP${query}`] = async () => {
+      const path = `${url}/v1/subscriptions/people/reader`;
+      await fetch(path, { method: "PUT", body: JSON.stringify({ key }) });
+      let text = "";
+      while (!text.includes("SECRET"))
+        text += await (await fetch(`${path}/changes${query}`, { method: "POST" })).text();
+      await fetch(path, { method: "DELETE" });
+      return text;
+    };
   readers["a local copy"] = async () => {
     const offline = new MemoryStore();
     const kv = await connect(url, { offline, timeout: 60_000 });
@@ -212,3 +227,26 @@ test.each(Array.from({ length: count(8, 300) }, (_, at) => at + 1))("seed %i", {
   for (const [name, read] of Object.entries(readersOf(writes.key)))
     expect([name, [...secretsIn(await read())].sort()]).toEqual([name, held]);
 });
+
+test.each(Array.from({ length: count(2, 50) }, (_, at) => at + 1))(
+  "I2752: the list of subscriptions quotes no earlier value, seed %i",
+  { timeout: 120_000 },
+  async (seed) => {
+    const writes = new Writes(`failing-${seed}-`, seed);
+    const people = writer.documents("people");
+    const listed = async () => [...secretsIn((await runCli(["subscriptions", "people", "--url", url])).out)];
+    const fail = (change: object): never => {
+      throw new Error(`cannot mail ${[...secretsIn(JSON.stringify(change))].join()}`);
+    };
+    const stop = new AbortController();
+    const working = people.subscribe("mailer", fail, { key: writes.key, signal: stop.signal, onError: () => {} });
+    for (let left = 6; left > 0; left--) await writes.step();
+    const quoted = await writes.settle();
+    await vi.waitUntil(async () => (await listed()).some((secret) => quoted.has(secret)), 60_000);
+    stop.abort();
+    await working;
+    await people.put({ key: writes.key, sort: "s" }, { key: writes.key });
+    expect(await listed()).toEqual([]);
+    await people.unsubscribe("mailer");
+  },
+);

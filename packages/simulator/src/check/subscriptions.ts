@@ -62,7 +62,15 @@ function catchesUp({ all }: FeedStage, { bucket, name, workers }: Subscriber): b
     world.node(all.nodeAt(0) ?? "")?.subscriptions.list(bucket, (outcome) => (views = outcome.ok ? outcome.value : []));
     world.until(() => views !== undefined, CATCH_UP_MS);
     const view = views?.find((each) => each.name === name);
-    if (view?.backlog === 0 && view.ageMs === 0 && workers.every(({ quietSinceMs }) => quietSinceMs >= fromMs))
+    // The list leaves out what needs no delivery, but each member's own cursor must have passed that too.
+    const own = world.names.flatMap((member) => world.node(member)?.subscriptions.own() ?? []);
+    const isPassed = own.every((each) => each.name !== name || each.ageMs === 0);
+    if (
+      view?.backlog === 0 &&
+      view.ageMs === 0 &&
+      isPassed &&
+      workers.every(({ quietSinceMs }) => quietSinceMs >= fromMs)
+    )
       return true;
   }
   return false;

@@ -8,6 +8,7 @@ export interface SubscriptionStatus {
   readonly name: string;
   readonly state: "running" | "idle" | "ended";
   readonly backlog: number;
+  readonly estimated?: boolean;
   readonly ageSeconds: number;
   readonly failing: number;
   readonly failingKeys: readonly {
@@ -49,7 +50,7 @@ function shapeOf({ state, failing }: SubscriptionStatus): Shape | undefined {
 }
 
 function Rows({ of: subscription }: { readonly of: SubscriptionStatus }) {
-  const { bucket, name, state, backlog, ageSeconds, failing, endsAt } = subscription;
+  const { bucket, name, state, backlog, estimated, ageSeconds, failing, endsAt } = subscription;
   const shape = shapeOf(subscription);
   return (
     <tbody>
@@ -59,7 +60,7 @@ function Rows({ of: subscription }: { readonly of: SubscriptionStatus }) {
         <td class={shape === "bad" ? "is-down" : undefined}>
           {shape !== undefined && <Icon shape={shape} />} {state === "idle" ? "no worker" : state}
         </td>
-        <td>{state === "ended" ? "–" : number(backlog)}</td>
+        <td>{state === "ended" ? "–" : `${estimated === true ? "about " : ""}${number(backlog)}`}</td>
         <td>{backlog > 0 ? duration(1_000 * ageSeconds) : "–"}</td>
         <td class="minor">{state === "running" ? "–" : new Date(endsAt).toLocaleString()}</td>
       </tr>

@@ -57,8 +57,10 @@ export interface SubscriptionView {
   readonly prefix: string;
   /** `running` while a worker runs it, `idle` without one, and `ended` when it has been idle for `keepMs`. */
   readonly state: "running" | "idle" | "ended";
-  /** About how many keys have a change that no handler has finished. */
+  /** How many keys have a change that no handler has finished. */
   readonly backlog: number;
+  /** Whether `backlog` and `ageMs` are estimates, as for a long backlog or while a member does not respond. */
+  readonly isEstimate: boolean;
   /** How long the oldest of those changes has waited. */
   readonly ageMs: number;
   readonly failing: number;

@@ -34,6 +34,8 @@ export interface Poll {
   readonly feeds: readonly { readonly bucket: string; readonly after: FeedNumber }[];
   /** The most entries of all feeds together. */
   readonly limit: number;
+  /** If given, the request waits as long as the feeds have only other keys, unless they have many. */
+  readonly isWanted?: (id: Uint8Array) => boolean;
   /** If the request has had to wait for a change, it waits this much longer for further ones. */
   readonly gatherMs?: number;
   /** What to store before entries are served. `end` is the last number that the feeds had when they were read. */
@@ -49,10 +51,24 @@ export interface Polled {
   readonly waitedMs: number;
 }
 
-/** The entries that a count has found so far. */
-export interface Tally {
-  keys: number;
-  first: FeedEntry | undefined;
+/** Counts the entries of a feed that `cursor` has not passed, and that `counts` selects. */
+export class Tally {
+  /** If n owners of a key are up, each counts the key as 1/n, so that the counts of all members add up to the total. */
+  keys = 0;
+  /** The first of the counted entries. It is full at one more than a page. */
+  readonly entries: FeedEntry[] = [];
+
+  constructor(
+    readonly cursor: Cursor | undefined,
+    readonly counts: (entry: FeedEntry) => boolean,
+  ) {}
+
+  /** The number up to which the cursor has passed all entries after `after`. */
+  passedAfter(after: FeedNumber): FeedNumber {
+    const { reached = 0n, spans = [] } = this.cursor ?? {};
+    const from = after > reached ? after : reached;
+    return spans.find((span) => span.after <= from && from < span.last)?.last ?? from;
+  }
 }
 
 /** The pause after each full page of a change feed, so that counting a long feed takes little of the member's time. */
@@ -67,7 +83,9 @@ export class OwnFeed {
     const askedMs = environment.clock.monotonicMs();
     const { end } = feedNumbers;
     const read = yield* this.#pages(poll, askedMs);
-    if (read.kind !== "polled" || read.pages.some(({ entries }) => entries.length > 0)) return read;
+    const isNews = ({ entries, hasMore }: FeedPage): boolean =>
+      entries.some(({ id }) => hasMore || (poll.isWanted?.(id) ?? true));
+    if (read.kind !== "polled" || read.pages.some(isNews)) return read;
     if (feedNumbers.end === end) yield* this.#awaitChange(poll);
     if (poll.gatherMs !== undefined) yield* sleep(environment.clock, poll.gatherMs, "further changes");
     return yield* this.#pages(poll, askedMs);
@@ -122,40 +140,40 @@ export class OwnFeed {
   }
 
   /**
-   * Adds this member's part of the entries that `cursor` has not passed, and that `counts` selects, to `tally`. If n
-   * owners of a key are up, each counts the key as 1/n, so that the counts of all members add up to the total. Returns
-   * false while the sorted index is being built.
+   * Adds this member's part of a bucket's feed to each of the tallies, in one scan. Returns how many pages it has read,
+   * or undefined if that would be more than `pagesMax`, or if the sorted index is being built.
    */
-  *count(
-    bucket: string,
-    cursor: Cursor | undefined,
-    counts: (entry: FeedEntry) => boolean,
-    tally: Tally,
-  ): Task<boolean> {
+  *count(bucket: string, tallies: readonly Tally[], pagesMax = Infinity): Task<number | undefined> {
     const { environment, membership, placements } = this.options;
     const isUp = (name: string): boolean => name === environment.self || membership.seemsAlive(name);
-    for (let after = cursor?.reached ?? 0n; ; yield* sleep(environment.clock, COUNT_PAUSE_MS, "its turn")) {
+    let after = 0n;
+    for (let pages = 1; pages <= pagesMax; pages++, yield* sleep(environment.clock, COUNT_PAUSE_MS, "its turn")) {
+      const passed = tallies.map((tally) => tally.passedAfter(after));
+      after = passed.reduce((least, each) => (each < least ? each : least));
       const page = yield* this.#page(bucket, after, feedLimits.batchKeysMax);
-      if (page === undefined) return false;
+      if (page === undefined) return undefined;
       for (const entry of page.entries) {
         after = entry.number;
-        if (hasPassed(cursor, entry.number) || !counts(entry)) continue;
+        const counting = tallies.filter((tally) => !hasPassed(tally.cursor, entry.number) && tally.counts(entry));
+        if (counting.length === 0) continue;
         const owners = placements.of(placements.keyOf(entry.id).partition).all.filter(isUp);
-        if (!owners.includes(environment.self)) continue;
-        tally.keys += 1 / owners.length;
-        tally.first ??= entry;
+        for (const tally of owners.includes(environment.self) ? counting : []) {
+          tally.keys += 1 / owners.length;
+          if (tally.entries.length <= feedLimits.batchKeysMax) tally.entries.push(entry);
+        }
       }
-      if (page.entries.length < feedLimits.batchKeysMax) return true;
+      if (page.entries.length < feedLimits.batchKeysMax) return pages;
     }
+    return undefined;
   }
 
-  /** Waits until the feed of one of the request's buckets gets an entry, or for `FEED_WAIT_MS`. */
-  #awaitChange({ feeds }: Poll): Task {
+  /** Waits until the feed of one of the request's buckets gets a wanted entry, or for `FEED_WAIT_MS`. */
+  #awaitChange({ feeds, isWanted }: Poll): Task {
     const { environment, feedNumbers } = this.options;
     const change = waitFor(undefined, (done) => {
       const end = (): void => void feedNumbers.listeners.delete(hear);
-      const hear = (bucket: string): void => {
-        if (!feeds.some((feed) => feed.bucket === bucket)) return;
+      const hear = (bucket: string, { id }: FeedEntry): void => {
+        if (!feeds.some((feed) => feed.bucket === bucket) || isWanted?.(id) === false) return;
         end();
         done();
       };

@@ -6,7 +6,7 @@ import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import { feedName } from "../../feeds/feed.js";
 import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
 import type { Environment } from "../environment.js";
-import type { OwnFeed, Tally } from "../feeds/own-feed.js";
+import { Tally, type OwnFeed } from "../feeds/own-feed.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
@@ -96,11 +96,13 @@ export class UnsentKeys {
     const sent = link.pairing && (yield* positions.read(link, "sent"));
     if (sent?.ok === false) return undefined;
     const cursors = new Map(sent?.value.cursors.map((cursor) => [feedName(cursor), cursor]));
-    const tally: Tally = { keys: 0, first: undefined };
+    let keys = 0;
     for (const bucket of link.terms.buckets) {
       const cursor = cursors.get(feedName({ instance: environment.identity.instance, bucket }));
-      if (!(yield* ownFeed.count(bucket, cursor, ({ id }) => linked.mayOffer(link, id), tally))) return undefined;
+      const tally = new Tally(cursor, ({ id }) => linked.mayOffer(link, id));
+      if ((yield* ownFeed.count(bucket, [tally])) === undefined) return undefined;
+      keys += tally.keys;
     }
-    return tally.keys;
+    return keys;
   }
 }

@@ -4,10 +4,10 @@
  * owners has it, so the loss of one member cannot take it back (I1787).
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
-import { isRegister, namesOf, type KeyId } from "../../base/key-id.js";
+import { isRegister, namesOf } from "../../base/key-id.js";
 import { all, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog, type WaitingKey } from "../../feeds/backlog.js";
-import { numberAfter } from "../../feeds/feed.js";
+import { causeOf, numberAfter } from "../../feeds/feed.js";
 import { feedLimits } from "../../feeds/limits.js";
 import { majority } from "../../quorum/needed.js";
 import { identityOf, type AskPlaces, type Place } from "../../wire/leader-messages.js";
@@ -20,8 +20,9 @@ import { versionDigest, type FeedNumbers } from "../replica/feed-numbers.js";
 import type { States } from "../replica/states.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { KeyRead as RegisterRead, KeyReader } from "../watch/key-reader.js";
+import { isNews, locate, type Located } from "./located.js";
 import { asNews, isRepeat, type MemberFeeds, type MemberFeedsOptions } from "./member-feeds.js";
-import type { Ticket } from "./tickets.js";
+import { hasMark, markOf, type Ticket } from "./tickets.js";
 
 export interface ChangeReaderOptions extends MemberFeedsOptions {
   readonly placements: Placements;
@@ -38,18 +39,12 @@ export interface ReadChange {
   readonly identity: bigint;
   /** The identities of the copies that the change includes. Once it is handled, they need no delivery. */
   readonly includes: readonly bigint[];
-}
-
-interface Located {
-  readonly key: KeyId;
-  readonly owners: readonly string[];
-  /** The copies of the owners, and of the members that have listed the key, as far as they have responded. */
-  readonly places: Map<string, Place>;
+  /** For its ticket. */
+  readonly mark: number;
 }
 
 type Listed = Located & { readonly waiting: WaitingKey };
 
-const PLACES_MS = 1_500;
 const REGISTERS_AT_ONCE = 32;
 const NOWHERE = { instance: 0, bucket: "", pass: 0, reached: 0n, end: 0n, mark: 0, count: 0 };
 
@@ -87,51 +82,55 @@ export class ChangeReader {
   /**
    * Handles tickets on which a worker has reported after their leases had ended. Another worker may have handled a newer
    * state meanwhile, and this one may have overwritten that. So a key that has changed since is delivered again (I1789).
+   * Returns the tickets whose deliveries are still the latest that their keys need. Those in `done` finish them (I2750).
    */
-  *repeatChanged(tickets: readonly Ticket[]): Task<Outcome<true>> {
+  *settleLate(done: readonly Ticket[], failed: readonly Ticket[]): Task<Outcome<Ticket[]>> {
+    const tickets = [...done, ...failed];
     const located = yield* this.#locate(tickets.map(({ id, identity }) => ({ id, repeatUnless: identity })));
     if (located.some(({ owners, places }) => places.size < majority(owners.length)))
       return fail("quorum-not-met", "too few replicas of a key have responded; report again");
-    for (const { key, places } of located) {
-      if (places.values().some(({ digest }) => digest !== 0n)) continue;
-      const number = numberAfter(this.#absent.read.reached, "repeat");
-      this.backlog.add(
-        this.#absent,
-        [asNews({ number, id: key.id, digest: 0n, bytes: 0 })],
-        { ...NOWHERE, reached: number },
-        0,
-      );
-    }
-    return ok(true);
+    const current = tickets.filter((ticket, at) => this.#isCurrent(ticket, located[at] as Located, at < done.length));
+    return ok(current);
+  }
+
+  #isCurrent(ticket: Ticket, located: Located, isDone: boolean): boolean {
+    const same = [...located.places].filter(([, place]) => identityOf(place) === ticket.identity);
+    const isAbsent = located.places.values().every(({ digest }) => digest === 0n);
+    if (isAbsent && ticket.identity !== 0n) this.#repeatAbsent(located);
+    // Another mark means that an older report has asked for a repetition since this delivery, or that a new pass has
+    // begun. The work of this handler may then be lost.
+    if (same.length === 0 || !hasMark(ticket, this.#markOf(located))) return false;
+    if (!isDone) return true;
+    const entries = same.flatMap(([member, { digest, number }]) => [digest, this.feeds.newsDigestOf(member, number)]);
+    this.backlog.know([ticket.identity, ...entries, ...(isAbsent ? this.#absentRepeats(located) : [])]);
+    return true;
+  }
+
+  #repeatAbsent({ key }: Located): void {
+    const number = numberAfter(this.#absent.read.reached, "repeat");
+    const entry = asNews(NOWHERE.instance, { number, id: key.id, digest: 0n, bytes: 0 });
+    this.backlog.add(this.#absent, [entry], { ...NOWHERE, reached: number }, 0);
+  }
+
+  #absentRepeats({ key }: Located, waiting = this.backlog.find(key.id)): bigint[] {
+    return waiting?.namings.flatMap(({ feed, digest }) => (feed === this.#absent ? digest : [])) ?? [];
+  }
+
+  #markOf(located: Located, waiting?: WaitingKey): number {
+    const repeats = [...located.places].flatMap(([member, { number }]) =>
+      located.owners.includes(member) && number !== undefined && causeOf(number) === "repeat"
+        ? this.feeds.newsDigestOf(member, number)
+        : [],
+    );
+    const { primitives } = this.options.environment;
+    return markOf(primitives, this.subscription, [...repeats, ...this.#absentRepeats(located, waiting)]);
   }
 
   /** Asks the keys' owners, and the members that `others` names for a key, where their feeds list them. */
-  *#locate(keys: AskPlaces["keys"], others: (at: number) => string[] = () => []): Task<Located[]> {
-    const { placements, calls } = this.options;
-    const { bucket, name, pass } = this.subscription;
-    const byMember = new Map<string, number[]>();
-    const located = keys.map(({ id }, at): Located => {
-      const key = placements.keyOf(id);
-      const owners = placements.of(key.partition).all;
-      for (const member of new Set([...owners, ...others(at)]))
-        if (byMember.get(member)?.push(at) === undefined) byMember.set(member, [at]);
-      return { key, owners, places: new Map() };
-    });
-    const asked = [...byMember].filter(([member]) => this.feeds.isResponding(member));
-    const request = (own: number[]): AskPlaces => ({
-      kind: "feed-places",
-      bucket,
-      name,
-      pass,
-      keys: own.flatMap((at) => keys[at] ?? []),
-    });
-    const replies = yield* all(asked.map(([member, own]) => calls.reply(member, request(own), PLACES_MS)));
-    for (const [index, [member, own]] of asked.entries()) {
-      const reply = replies[index];
-      if (reply?.kind !== "feed-places-said" || reply.places.length !== own.length) continue;
-      own.forEach((at, place) => located[at]?.places.set(member, reply.places[place] as Place));
-    }
-    return located;
+  #locate(keys: AskPlaces["keys"], others: (at: number) => string[] = () => []): Task<Located[]> {
+    return locate(this.options, this.subscription, keys, (owners, at) =>
+      [...owners, ...others(at)].filter((member) => this.feeds.isResponding(member)),
+    );
   }
 
   #namersOf({ namings }: WaitingKey): string[] {
@@ -145,19 +144,14 @@ export class ChangeReader {
   }
 
   #isNeeded(listed: Listed): boolean {
+    const { backlog, feeds, subscription } = this;
+    const isDelivered = feeds.isDelivered.bind(feeds);
     return (
-      listed.waiting.namings.some(isRepeat) || this.#namedPlaces(listed).some(([, copy]) => this.#isNews(copy, listed))
+      listed.waiting.namings.some((naming) => isRepeat(naming) && !backlog.isKnown(naming.digest)) ||
+      this.#namedPlaces(listed).some(
+        ([, copy]) => !backlog.isKnown(identityOf(copy)) && isNews(subscription, listed, copy, isDelivered),
+      )
     );
-  }
-
-  #isNews(copy: Place, { owners, places }: Located): boolean {
-    if (this.backlog.isKnown(identityOf(copy))) return false;
-    if (copy.expiredAtMs > 0) return true;
-    const same = [...places].filter(([, { digest }]) => digest === copy.digest);
-    if (same.some(([member, { number }]) => this.feeds.isDelivered(member, number))) return false;
-    const old = same.filter(([member, { isOld }]) => isOld && owners.includes(member)).length;
-    // An old delete may be left out only if a majority had it, because a handler may otherwise have got the value.
-    return this.subscription.isFromNow ? old === 0 : copy.hasValue || old < majority(owners.length);
   }
 
   /** Goes back in the feeds of the members whose copies of the key were not considered, so that they list it again. */
@@ -194,7 +188,7 @@ export class ChangeReader {
     if (!("body" in read)) return this.#retry(waiting, "problem" in read ? read.problem : undefined);
     this.#readAgainUnless(listed, (member) => places.has(member) && !read.missed.includes(member));
     const copy = read.body.length === 0 ? undefined : states.copyOf(key, read.body.slice());
-    const included = [...places.values()].filter(({ digest }) => read.digests.includes(digest));
+    const included = [...places.values()].filter((each) => read.digests.includes(each.digest));
     // A member whose clock is ahead will not list an expiry again, so the leader shows the value as expired too.
     const { sinceMs } = this.subscription;
     const lastMs = Math.max(
@@ -204,7 +198,9 @@ export class ChangeReader {
     );
     const needed = majority(owners.length);
     const got = coordinator.show(key, copy, { needed, received: needed, fallbacks: 0 }, lastMs);
-    const identity = identityOf({ digest: copy?.digest ?? 0n, expiredAtMs: lastMs > sinceMs ? lastMs : 0 });
+    // The owners tell no place for the purge of a key that never existed.
+    const digest = places.values().some((each) => each.digest !== 0n) ? (copy?.digest ?? 0n) : 0n;
+    const identity = identityOf({ digest, expiredAtMs: lastMs > sinceMs ? lastMs : 0 });
     return this.#change(listed, got, identity, [...read.digests, ...included.map(identityOf)]);
   }
 
@@ -229,11 +225,11 @@ export class ChangeReader {
     return this.#change(listed, got, includes[0] ?? 0n, includes);
   }
 
-  #change({ key, waiting }: Listed, got: Got, identity: bigint, includes: readonly bigint[]): ReadChange[] {
-    const names = namesOf(this.options.environment.primitives, key.id);
-    return [
-      { waiting, change: { key: names.key, sort: names.sort, got }, identity, includes: [identity, ...includes] },
-    ];
+  #change(listed: Listed, got: Got, identity: bigint, includes: readonly bigint[]): ReadChange[] {
+    const { waiting } = listed;
+    const { key, sort } = namesOf(this.options.environment.primitives, listed.key.id);
+    const mark = this.#markOf(listed, waiting);
+    return [{ waiting, change: { key, sort, got }, identity, includes: [identity, ...includes], mark }];
   }
 
   #retry(waiting: WaitingKey, problem: string | undefined): [] {

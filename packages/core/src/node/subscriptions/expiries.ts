@@ -66,7 +66,7 @@ export class FeedExpiries {
     for (const each of subscriptions) {
       const current = subscriptionFacts.inPass(each);
       if (current !== undefined && lastMs > progress.of(current).expiredMs)
-        progress.save(current, { expiredMs: lastMs });
+        progress.saveSoon(current, { expiredMs: lastMs });
     }
     if (subscriptionFacts.of(bucket).length > 0) progress.announcedMs.set(bucket, nowMs);
   }

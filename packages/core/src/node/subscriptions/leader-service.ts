@@ -4,12 +4,13 @@
  *
  * A leader works only while a majority of the members accepts it, so two leaders never hand out the same key (I1789).
  */
-import { wait, type Task } from "../../base/task.js";
+import { namesOf } from "../../base/key-id.js";
+import type { Task } from "../../base/task.js";
 import { further } from "../../feeds/feed.js";
 import type { Lead, Led } from "../../wire/leader-messages.js";
 import type { Message } from "../../wire/messages.js";
+import { isWatched } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
-import { DISK_FULL, refusal } from "../feeds/member-calls.js";
 import type { OwnFeed } from "../feeds/own-feed.js";
 import {
   fullNameOf,
@@ -18,12 +19,15 @@ import {
   type SubscriptionName,
 } from "../membership/subscription-facts.js";
 import type { SubscriptionProgress } from "../tombstones/subscription-progress.js";
+import type { ErrorTexts } from "./error-texts.js";
+import { OTHER_PASS } from "./passes.js";
 
 export interface LeaderServiceOptions {
   readonly environment: Environment;
   readonly subscriptionFacts: SubscriptionFacts;
   readonly progress: SubscriptionProgress;
   readonly ownFeed: OwnFeed;
+  readonly errorTexts: ErrorTexts;
   /** A random number that this member drew when its process started. */
   readonly mark: number;
 }
@@ -43,8 +47,6 @@ interface Accepted {
 export const ACCEPT_MS = 6_000;
 /** While nothing changes, the time of the last run is stored only this often, or after a tenth of `keep`. */
 const RESAVE_MS = 60_000;
-
-export const OTHER_PASS = refusal("knows the subscription otherwise");
 
 export class LeaderService {
   readonly #accepted = new Map<string, Accepted>();
@@ -80,13 +82,10 @@ export class LeaderService {
     if (ask.mark !== mark) return { ...led, cursors: [cursor] };
 
     const ranAtMs = Math.max(runAtMs, Math.floor(this.options.environment.clock.wallMs() - this.idleMs(subscription)));
-    if (ask.step !== "read") {
-      const saved = { cursor: further(cursor, ask.cursors[0] ?? cursor), failures: ask.failures, runAtMs: ranAtMs };
-      return (yield* wait((done) => progress.save(subscription, saved, done))) === undefined ? led : DISK_FULL;
-    }
+    if (ask.step !== "read") return (yield* this.#save(subscription, ask, ranAtMs)) ? led : OTHER_PASS;
     if (ranAtMs - runAtMs > Math.min(RESAVE_MS, subscription.keepMs / 10))
-      progress.save(subscription, { runAtMs: ranAtMs });
-    return ask.limit === 0 ? led : yield* this.#read(ask, led);
+      progress.saveSoon(subscription, { runAtMs: ranAtMs });
+    return ask.limit === 0 ? led : yield* this.#read(subscription, ask, led);
   }
 
   /** Accepts the sender as the leader, or returns the member that this one still keeps to. */
@@ -102,8 +101,24 @@ export class LeaderService {
     return undefined;
   }
 
-  *#read({ bucket, after, limit }: Lead, led: Led): Task<Message> {
-    const polled = yield* this.options.ownFeed.poll({ feeds: [{ bucket, after }], limit });
+  *#save(subscription: Subscription, ask: Lead, runAtMs: number): Task<boolean> {
+    const { subscriptionFacts, progress, errorTexts } = this.options;
+    const failures = yield* errorTexts.admit(subscription, ask.failures, ask.after);
+    if (subscriptionFacts.inPass(ask) === undefined) return false;
+    const stored = progress.of(subscription);
+    const saved = { cursor: further(stored.cursor, ask.cursors[0] ?? stored.cursor), failures, runAtMs };
+    // A text that is gone from the list is no longer erased when its key changes, so it must leave the disk now.
+    if (ask.step === "resign" || stored.failures.count + failures.count > 0) progress.save(subscription, saved);
+    else progress.saveSoon(subscription, saved);
+    return true;
+  }
+
+  *#read(subscription: Subscription, { bucket, after, limit }: Lead, led: Led): Task<Message> {
+    const { environment, ownFeed } = this.options;
+    const isWhole = subscription.key === "" && subscription.prefix === "";
+    const isWanted = (id: Uint8Array): boolean =>
+      isWhole || isWatched(subscription, namesOf(environment.primitives, id));
+    const polled = yield* ownFeed.poll({ feeds: [{ bucket, after }], limit, isWanted });
     return polled.kind === "polled" ? { ...led, page: polled.pages[0] } : led;
   }
 }

@@ -5,26 +5,27 @@
  * A leader has nothing that must survive it. The members store the cursors, which pass a change only when it is done.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
-import { namesOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { plainText } from "../../base/plain-text.js";
 import type { Scope } from "../../base/scope.js";
 import { first, IDLE, Signal, sleep, wait, type Task } from "../../base/task.js";
-import { Backlog, isFailing, type WaitingKey } from "../../feeds/backlog.js";
+import { Backlog } from "../../feeds/backlog.js";
 import { feedLimits } from "../../feeds/limits.js";
 import type { Hangup } from "../../ports/hangup.js";
-import type { Failures, Lead } from "../../wire/leader-messages.js";
+import type { Lead } from "../../wire/leader-messages.js";
 import type { SubscriptionSaid, WorkOnSubscription } from "../../wire/subscription-messages.js";
 import type { AdminQuorum } from "../admin/admin-quorum.js";
 import { subscriptionLimits } from "../api/subscriptions.js";
 import type { Subscription, SubscriptionFacts } from "../membership/subscription-facts.js";
+import type { SubscriptionProgress } from "../tombstones/subscription-progress.js";
 import { ChangeReader, type ChangeReaderOptions, type ReadChange } from "./change-reader.js";
+import { FailingKeys, isSuspect, PATIENCE_MS, type Asker } from "./failing-keys.js";
 import { HANDOVER_MS, MemberFeeds } from "./member-feeds.js";
 import { CLOCK_WENT_BACK, lossOf, newPass, type PassParts } from "./passes.js";
-import { ticketText, type Ticket } from "./tickets.js";
+import { hasMark, markOf, numberOf, NUMBERS, ticketText, type Ticket } from "./tickets.js";
 
 export interface LeaderOptions extends ChangeReaderOptions, PassParts {
   readonly subscriptionFacts: SubscriptionFacts;
+  readonly progress: SubscriptionProgress;
   readonly quorum: AdminQuorum;
   /** Sends a request to a member, which may be this one, without waiting for the response. */
   readonly tell: (member: string, request: Lead) => void;
@@ -41,6 +42,7 @@ export interface Report extends Pick<WorkOnSubscription, "limit" | "waitMs"> {
 interface Lease {
   /** Undefined for the notice that the subscription starts over. */
   readonly read: Pick<ReadChange, "waiting" | "includes"> | undefined;
+  readonly sinceMs: number;
   untilMs: number;
 }
 
@@ -49,20 +51,29 @@ const NOT_ACCEPTED = fail(
   "quorum-not-met",
   "most members have not yet accepted a leader of the subscription; ask again",
 );
-const HANDLER_FAILED = "the handler has failed: ";
-const SILENT = "its worker has stopped reporting";
+/** How often a leader looks after its leases and stores its progress: while it has work, and otherwise. */
 const TICK_MS = 100;
-/** A leader resigns after this long without a worker. */
-const IDLE_MS = 15_000;
+const QUIET_TICK_MS = 1_000;
+/**
+ * A leader resigns after this long without a worker. With suspects it waits for a crashed worker to come back, because
+ * the next leader would learn of only a few of them.
+ */
+const IDLE_MS = { usually: 15_000, withSuspects: 3_600_000 };
+const TOLD_TOO_LATE = "a worker has taken in the last such notice too late";
+/** The lease of the notice with that reason. If it ended as soon as the last, slow workers would take turns for ever. */
+const LATE_NOTICE_MS = 5 * 60_000;
 
 export class Leader {
   readonly #backlog = new Backlog({ isExclusive: true });
   readonly #feeds: MemberFeeds;
   readonly #reader: ChangeReader;
+  readonly #failing: FailingKeys;
+  /** By the numbers of their tickets. */
   readonly #leases = new Map<number, Lease>();
+  readonly #stirred = new Signal();
   readonly #news = new Signal();
-  #serial = 0;
-  /** The highest serial number of a lease that has ended without a report. */
+  #issued = 0;
+  /** The highest number of a lease that has ended without a report. */
   #lapsed = 0;
   #wasAccepted = false;
   #requests = 0;
@@ -78,6 +89,8 @@ export class Leader {
     readonly subscription: Subscription,
   ) {
     this.#askedAtMs = this.#nowMs;
+    const { failures } = options.progress.of(subscription);
+    this.#failing = new FailingKeys(options.environment.primitives, this.#backlog, failures);
     this.#feeds = new MemberFeeds(options, scope, subscription, this.#backlog, this);
     this.#reader = new ChangeReader(options, subscription, this.#feeds, this.#backlog);
     scope.start(this.#run());
@@ -98,7 +111,7 @@ export class Leader {
       const settled = yield* this.#settle(report);
       if (!settled.ok) return settled;
       while (report.limit > 0 && hangup?.hasHappened !== true && !this.scope.isStopped) {
-        const said = this.#isLeading() ? yield* this.#next(report.limit) : undefined;
+        const said = this.#isLeading() ? yield* this.#next(report) : undefined;
         if (said !== undefined) return said;
         const leftMs = untilMs - this.#nowMs;
         if (leftMs < 1) return this.#wasAccepted || report.waitMs === 0 ? NOTHING : NOT_ACCEPTED;
@@ -116,29 +129,38 @@ export class Leader {
   /** Stops leading, and has the members store the last progress. */
   resign(): void {
     if (this.scope.isStopped) return;
-    const last = this.#feeds.resignations(this.#failures(), this.#leases.size > 0 ? HANDOVER_MS : 0);
+    const last = this.#feeds.resignations(
+      this.#failing.list(this.#feeds.isRead),
+      this.#leases.size > 0 ? HANDOVER_MS : 0,
+    );
     this.scope.stop();
     this.#leases.clear();
-    this.#lapsed = this.#serial;
+    this.#lapsed = this.#issued;
     for (const [member, request] of last) this.options.tell(member, request);
     this.#news.wake();
   }
 
   *#run(): Task {
-    for (; ; yield* sleep(this.options.environment.clock, TICK_MS, IDLE)) {
+    const { clock } = this.options.environment;
+    for (; ; yield* sleep(clock, TICK_MS, IDLE)) {
       this.#feeds.followMembers();
       this.rival = this.#isLeading() ? undefined : this.#feeds.rival;
-      if (this.rival !== undefined || this.idleMs > IDLE_MS) this.resign();
+      const idleMaxMs = this.#failing.hasSuspects ? IDLE_MS.withSuspects : IDLE_MS.usually;
+      const isSpent = this.#issued > NUMBERS / 2;
+      if (this.rival !== undefined || this.idleMs > idleMaxMs || isSpent) this.resign();
       if (this.scope.isStopped) return;
-      for (const [serial, { untilMs }] of this.#leases) {
+      for (const [number, { read, untilMs }] of this.#leases) {
         if (untilMs > this.#nowMs) continue;
-        this.#lapsed = Math.max(this.#lapsed, serial);
-        this.#giveBack(serial, SILENT);
+        this.#lapsed = Math.max(this.#lapsed, number);
+        this.#leases.delete(number);
+        if (read !== undefined) this.#failing.lapsed(read.waiting, this.#nowMs);
       }
-      const failures = this.#failures();
+      const failures = this.#failing.list(this.#feeds.isRead);
       this.#backlog.keysMax =
         feedLimits.backlogKeysMax + Math.min(failures.count, subscriptionLimits.failingMax - feedLimits.backlogKeysMax);
       this.#feeds.save(failures);
+      const isQuiet = this.#wasAccepted && this.#leases.size === 0 && (this.#backlog.size === 0 || this.idleMs > 0);
+      if (isQuiet) yield* first(this.#stirred.wait(IDLE), sleep(clock, QUIET_TICK_MS - TICK_MS, IDLE));
     }
   }
 
@@ -153,55 +175,78 @@ export class Leader {
 
   *#settle({ done, failed, working, returned }: Report): Task<Outcome<unknown>> {
     this.#isLeading();
-    const late = [...done, ...failed].filter((ticket) => this.#isLate(ticket));
-    const told = done.find((ticket) => this.#leaseOf(ticket) !== undefined && ticket.id.length === 0);
+    const lateDone = done.filter((ticket) => this.#isLate(ticket));
+    const lateFailed = failed.filter((ticket) => this.#isLate(ticket));
+    const told = done.find(
+      (ticket) => isNotice(ticket) && (this.#leaseOf(ticket) !== undefined || this.#isOfPass(ticket)),
+    );
     for (const ticket of done) {
       const read = this.#leaseOf(ticket)?.read;
       if (read === undefined) continue;
-      this.#leases.delete(ticket.serial);
+      this.#leases.delete(numberOf(ticket));
       this.#backlog.crossed(read.waiting, read.includes);
     }
-    for (const ticket of failed)
-      if (this.#leaseOf(ticket)) this.#giveBack(ticket.serial, HANDLER_FAILED + plainText(ticket.problem));
-    for (const ticket of returned) if (this.#leaseOf(ticket)) this.#giveBack(ticket.serial);
+    for (const ticket of failed) this.#giveBack(ticket, ticket.problem);
+    for (const ticket of returned) this.#giveBack(ticket);
     for (const lease of working.flatMap((ticket) => this.#leaseOf(ticket) ?? []))
-      lease.untilMs = this.#nowMs + subscriptionLimits.leaseMs;
+      lease.untilMs = Math.max(lease.untilMs, this.#nowMs + subscriptionLimits.leaseMs);
     if (done.length + failed.length + returned.length > 0) this.#news.wake();
 
-    const outcome = late.length > 0 ? yield* this.#settleLate(late) : NOTHING;
+    const outcome = lateDone.length + lateFailed.length > 0 ? yield* this.#settleLate(lateDone, lateFailed) : NOTHING;
     return outcome.ok && told !== undefined ? yield* this.#startOver(told) : outcome;
   }
 
-  #leaseOf({ run, serial }: Ticket): Lease | undefined {
-    return run === this.#feeds.run ? this.#leases.get(serial) : undefined;
+  #leaseOf(ticket: Ticket): Lease | undefined {
+    return ticket.run === this.#feeds.run ? this.#leases.get(numberOf(ticket)) : undefined;
+  }
+
+  /** Whether the ticket of a notice was issued in this pass, so that no later pass has begun before it was handled. */
+  #isOfPass(notice: Ticket): boolean {
+    return hasMark(notice, markOf(this.options.environment.primitives, this.subscription));
   }
 
   /** Whether a ticket's lease may have ended without a report. Otherwise the worker has only repeated its report. */
   #isLate(ticket: Ticket): boolean {
-    return this.#leaseOf(ticket) === undefined && (ticket.run !== this.#feeds.run || ticket.serial <= this.#lapsed);
+    return this.#leaseOf(ticket) === undefined && (ticket.run !== this.#feeds.run || numberOf(ticket) <= this.#lapsed);
   }
 
-  *#settleLate(tickets: readonly Ticket[]): Task<Outcome<unknown>> {
+  *#settleLate(done: Report["done"], failed: Report["failed"]): Task<Outcome<unknown>> {
     const { environment, subscriptionFacts } = this.options;
     const { clock, primitives } = environment;
-    const isToldLate = tickets.some(
-      (ticket) => ticket.id.length === 0 && ticketText(primitives.text, ticket) !== this.subscription.toldWith,
+    const isToldLate = [...done, ...failed].some(
+      (ticket) =>
+        isNotice(ticket) &&
+        !this.#isOfPass(ticket) &&
+        ticketText(primitives.text, ticket) !== this.subscription.toldWith,
     );
     if (isToldLate) {
-      const reason = "a worker has taken in the last such notice too late";
       const current = subscriptionFacts.inPass(this.subscription) ?? this.subscription;
-      const reported = yield* wait<Outcome<true>>((done) => subscriptionFacts.reportLoss(current, reason, done));
+      const reported = yield* wait<Outcome<true>>((reply) =>
+        subscriptionFacts.reportLoss(current, TOLD_TOO_LATE, reply),
+      );
       if (!reported.ok) return reported;
     }
     for (const untilMs = this.#nowMs + HANDOVER_MS; !this.#isLeading(); yield* sleep(clock, TICK_MS, "the members"))
       if (this.scope.isStopped || this.#nowMs > untilMs) return NOT_ACCEPTED;
-    return yield* this.#reader.repeatChanged(tickets.filter(({ id }) => id.length > 0));
+    const isChange = (ticket: Ticket): boolean => !isNotice(ticket);
+    const current = yield* this.#reader.settleLate(done.filter(isChange), failed.filter(isChange));
+    if (!current.ok) return current;
+    for (const ticket of failed) {
+      const waiting = current.value.includes(ticket) ? this.#backlog.find(ticket.id) : undefined;
+      if (waiting !== undefined) this.#failing.failed(waiting, ticket.problem, [ticket.identity]);
+    }
+    this.#stirred.wake();
+    return current;
   }
 
-  #giveBack(serial: number, problem?: string): void {
-    const waiting = this.#leases.get(serial)?.read?.waiting;
-    this.#leases.delete(serial);
-    if (waiting !== undefined) this.#backlog.retry(waiting, this.#nowMs, problem);
+  #giveBack(ticket: Ticket, error?: string): void {
+    const lease = this.#leaseOf(ticket);
+    if (lease !== undefined) this.#leases.delete(numberOf(ticket));
+    if (lease?.read === undefined) return;
+    const { waiting, includes } = lease.read;
+    // The backlog adds the key's later feed entries to it, which the handler has not seen.
+    if (error !== undefined) this.#failing.failed(waiting, error, includes);
+    this.#backlog.retry(waiting, this.#nowMs, error === undefined ? undefined : waiting.problem);
   }
 
   /** Begins a new pass, now that a worker knows of the loss. The change of the terms ends this leader. */
@@ -210,7 +255,8 @@ export class Leader {
     const toldWith = ticketText(environment.primitives.text, told);
     const publish = wait<Outcome<true>>((done) => {
       const current = subscriptionFacts.inPass(this.subscription);
-      if (current === undefined) return done(ok(true));
+      // The worker repeats its report, and the leader of the new pass then judges it.
+      if (current === undefined) return done(NOT_ACCEPTED);
       const pass = newPass(this.options, current.bucket, current.pass);
       subscriptionFacts.publish(current, "terms", { ...current, ...pass, isFromNow: false, toldWith }, done);
     });
@@ -219,14 +265,14 @@ export class Leader {
 
   // ── What a worker gets ──
 
-  *#next(limit: number): Task<Outcome<SubscriptionSaid> | undefined> {
+  *#next({ limit, working }: Report): Task<Outcome<SubscriptionSaid> | undefined> {
     const reason = this.#loss();
     const sifted = this.#sifted;
     this.#sifted = 1;
     if (reason !== undefined) {
       // The notice waits for all running handlers, so that the worker can discard what they have written.
       if (this.#leases.size > 0) return undefined;
-      const restart = { ticket: this.#lease(undefined), reason };
+      const restart = { ticket: this.#lease(undefined, reason === TOLD_TOO_LATE ? LATE_NOTICE_MS : undefined), reason };
       return ok({ kind: "subscription-said", changes: [], restart });
     }
     const rule = {
@@ -235,8 +281,9 @@ export class Leader {
       askedBytes: 0,
       keys: Math.max(limit, sifted),
     };
-    const keys = this.#backlog.take(this.#nowMs, rule);
+    const keys = this.#failing.take(this.#nowMs, rule, this.#askerOf(working), this.#feeds.isRead);
     if (keys.length === 0) return undefined;
+    this.#stirred.wake();
     const reads = yield* this.#reader.read(keys, limit);
     if (reads.length === 0) this.#sifted = Math.min(2 * rule.keys, feedLimits.batchKeysMax);
     if (reads.length > 0 && this.#isLeading() && this.#loss() === undefined) {
@@ -247,33 +294,36 @@ export class Leader {
     return undefined;
   }
 
+  #askerOf(working: readonly Ticket[]): Asker {
+    const leases = working.flatMap((ticket) => this.#leaseOf(ticket) ?? []);
+    const isOfSuspect = ({ read, sinceMs }: Lease): boolean =>
+      read !== undefined && isSuspect(read.waiting) && this.#nowMs - sinceMs < PATIENCE_MS;
+    return { isBusy: leases.length > 0, hasSuspect: leases.some(isOfSuspect) };
+  }
+
   #loss(): string | undefined {
     const { environment, subscriptionFacts } = this.options;
     if (this.subscription.sinceMs > environment.clock.wallMs() + limits.clockSkewMaxMs) return CLOCK_WENT_BACK;
     return lossOf(this.options, subscriptionFacts.inPass(this.subscription) ?? this.subscription);
   }
 
-  #lease(read: ReadChange | undefined): string {
-    const serial = ++this.#serial;
-    const untilMs = this.#nowMs + subscriptionLimits.leaseMs;
-    this.#leases.set(serial, { read: read && { waiting: read.waiting, includes: read.includes }, untilMs });
+  #lease(read: ReadChange | undefined, leaseMs: number = subscriptionLimits.leaseMs): string {
+    const { primitives } = this.options.environment;
+    const number = ++this.#issued;
+    const sinceMs = this.#nowMs;
+    const leased = read && { waiting: read.waiting, includes: read.includes };
+    this.#leases.set(number, { read: leased, sinceMs, untilMs: sinceMs + leaseMs });
+    const serial = (read?.mark ?? markOf(primitives, this.subscription)) * NUMBERS + number;
     const id = read?.waiting.id ?? new Uint8Array();
-    const ticket = { run: this.#feeds.run, serial, identity: read?.identity ?? 0n, id };
-    return ticketText(this.options.environment.primitives.text, ticket);
-  }
-
-  #failures(): Failures {
-    const isShown = (key: WaitingKey): boolean =>
-      isFailing(key) || key.problem === SILENT || key.problem.startsWith(HANDLER_FAILED);
-    const failing = this.#backlog.keys.filter(isShown).sort((a, b) => (a.name < b.name ? -1 : 1));
-    const keys = failing.slice(0, subscriptionLimits.failingShown).map(({ id, failures, problem }) => {
-      const { key, sort } = namesOf(this.options.environment.primitives, id);
-      return { key, sort, failures, problem };
-    });
-    return { count: failing.length, keys };
+    this.#stirred.wake();
+    return ticketText(primitives.text, { run: this.#feeds.run, serial, identity: read?.identity ?? 0n, id });
   }
 
   get #nowMs(): number {
     return this.options.environment.clock.monotonicMs();
   }
+}
+
+function isNotice({ id }: Ticket): boolean {
+  return id.length === 0;
 }

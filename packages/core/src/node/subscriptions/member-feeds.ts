@@ -42,6 +42,12 @@ interface Source extends Member {
   done: Cursor | undefined;
   saved: { readonly cursor: Cursor | undefined; readonly failures: string };
   isSaving: boolean;
+  /** The last entry that was added to the backlog, and how many were left out since the last save. */
+  lastTaken: FeedNumber;
+  leftOut: number;
+  savedAtMs: number;
+  /** Whether the last page has reached the feed's end, or the last request has failed. */
+  isAtEnd: boolean;
   /** When the last request was sent that the member has accepted, on the monotonic clock. */
   acceptedAtMs: number;
   /** Another leader, to which the member keeps. */
@@ -56,18 +62,30 @@ interface Source extends Member {
 export const HANDOVER_MS = 2_000;
 /**
  * The pause before the next request to a member. `end` applies when its feed's end was reached, `full` while the backlog
- * has no room, and `unread` if the member could not read its feed.
+ * has no room, `unread` if the member could not read its feed, and `idle` while no worker is there.
  */
-const PAUSE_MS = { end: 15, full: 50, unread: 250 };
+const PAUSE_MS = { end: 15, full: 50, unread: 250, idle: 1_000 };
+/**
+ * Progress past keys that the subscription leaves out holds no tombstone, and only saves reading. So it is stored only
+ * after this many entries, or this much time.
+ */
+const LEFT_OUT = { entries: 512, ms: 30_000 };
 
 /** Whether a member has listed the key for another delivery, even if a worker has already handled its state. */
 export function isRepeat({ digest, number }: Naming): boolean {
   return digest >> 64n !== 0n && causeOf(number) === "repeat";
 }
 
-/** Gives an entry a digest that no state has, so that the backlog does not drop it for a state that was delivered. */
-export function asNews(entry: FeedEntry): FeedEntry {
-  return { ...entry, digest: entry.number << 64n };
+/**
+ * Gives an entry of the feed of the member `instance` a digest of its own, which no state has, so that the backlog does
+ * not drop it for a state that was delivered.
+ */
+export function asNews(instance: number, entry: FeedEntry): FeedEntry {
+  return { ...entry, digest: newsDigest(instance, entry.number) };
+}
+
+function newsDigest(instance: number, number: FeedNumber): bigint {
+  return ((number << 48n) | BigInt(instance)) << 64n;
 }
 
 export class MemberFeeds {
@@ -105,6 +123,16 @@ export class MemberFeeds {
     return this.#poller.sources.size - rivals.length < majority(this.#poller.sources.size) ? rivals[0] : undefined;
   }
 
+  /** Whether the backlog has all that the responding members have listed, or as much of it as fits. */
+  get isRead(): boolean {
+    return this.isAccepted && (this.backlog.isFull || this.#poller.all.every(({ isAtEnd }) => isAtEnd));
+  }
+
+  /** The digest with which the backlog has this entry of a member's feed, if it is an expiry or a repetition. */
+  newsDigestOf(member: string, number: FeedNumber | undefined): bigint {
+    return newsDigest(this.#sourceOf(member)?.instance ?? 0, number ?? 0n);
+  }
+
   isResponding(member: string): boolean {
     return this.#sourceOf(member)?.isResponding === true;
   }
@@ -130,9 +158,13 @@ export class MemberFeeds {
   /** Has each member store the progress in its feed, if there is any. */
   save(failures: Failures): void {
     const text = JSON.stringify(failures);
+    const nowMs = this.options.environment.clock.monotonicMs();
     this.#noteProgress();
     for (const source of this.#poller.all) {
-      const isNews = isFurther(source.done, source.saved.cursor) || source.saved.failures !== text;
+      const { done, saved, lastTaken, leftOut, savedAtMs } = source;
+      const isDue =
+        lastTaken > (saved.cursor?.reached ?? 0n) || leftOut >= LEFT_OUT.entries || nowMs - savedAtMs >= LEFT_OUT.ms;
+      const isNews = (isDue && isFurther(done, saved.cursor)) || saved.failures !== text;
       if (isNews && source.isResponding && !source.isSaving) source.scope.start(this.#save(source, failures, text));
     }
   }
@@ -156,6 +188,8 @@ export class MemberFeeds {
   *#save(source: Source, failures: Failures, text: string): Task {
     const { done: cursor, mark } = source;
     source.isSaving = true;
+    source.leftOut = 0;
+    source.savedAtMs = this.options.environment.clock.monotonicMs();
     const led = yield* this.#ask(source, {
       ...this.#request(source, "save"),
       cursors: cursor ? [cursor] : [],
@@ -167,19 +201,17 @@ export class MemberFeeds {
 
   *#read(source: Source, limit: number): Task<Response | undefined> {
     const [reading] = source.feeds;
-    const led = yield* this.#ask(source, {
-      ...this.#request(source, "read"),
-      after: reading?.read.reached ?? 0n,
-      limit,
-    });
+    const led = yield* this.#ask(source, { ...this.#request(source, "read"), limit });
     const [stored] = led?.cursors ?? [];
     const page = led?.page;
     source.isResponding = led !== undefined;
+    if (led === undefined) source.isAtEnd = true;
     if (reading !== undefined && page !== undefined)
       return { pages: [page], take: () => this.#take(source, reading, page), pauseMs: PAUSE_MS.end };
     if (led !== undefined && stored !== undefined) this.#resume(source, led, stored);
     this.listener.onNews();
-    return led && { pages: [], pauseMs: limit === 0 ? PAUSE_MS.full : stored === undefined ? PAUSE_MS.unread : 0 };
+    const fullMs = this.listener.idleMs > PAUSE_MS.idle ? PAUSE_MS.idle : PAUSE_MS.full;
+    return led && { pages: [], pauseMs: limit === 0 ? fullMs : stored === undefined ? PAUSE_MS.unread : 0 };
   }
 
   /** Returns the member's response if it accepts this leader. */
@@ -193,16 +225,18 @@ export class MemberFeeds {
     return reply;
   }
 
-  #request({ mark }: Source, step: Lead["step"]): Lead {
+  #request({ mark, feeds }: Source, step: Lead["step"]): Lead {
     const { bucket, name, pass } = this.subscription;
     const idleMs = Math.floor(this.listener.idleMs);
-    const unused = { after: 0n, limit: 0, cursors: [], failures: NO_FAILURES, graceMs: 0 };
-    return Object.assign({ kind: "lead", bucket, name, pass, run: this.run, step, mark, idleMs } as const, unused);
+    const after = feeds[0]?.read.reached ?? 0n;
+    const rest = { after, limit: 0, cursors: [], failures: NO_FAILURES, graceMs: 0 };
+    return Object.assign({ kind: "lead", bucket, name, pass, run: this.run, step, mark, idleMs } as const, rest);
   }
 
   #resume(source: Source, { mark, since }: Led, stored: Cursor): void {
     source.feeds = [new FeedReading(stored)];
     source.mark = mark;
+    source.isAtEnd = false;
     source.since = since;
     source.done = stored;
     source.saved = { cursor: stored, failures: "" };
@@ -218,8 +252,11 @@ export class MemberFeeds {
       )
       .map((entry) => {
         const cause = isBefore(source.since, entry.number) ? "backfill" : causeOf(entry.number);
-        return cause === "expiry" || cause === "repeat" ? asNews(entry) : entry;
+        return cause === "expiry" || cause === "repeat" ? asNews(source.instance, entry) : entry;
       });
+    source.isAtEnd = !page.hasMore;
+    source.lastTaken = entries.at(-1)?.number ?? source.lastTaken;
+    source.leftOut += page.entries.length - entries.length;
     if (last !== undefined) this.backlog.add(reading, entries, { ...reading.read, reached: last, end: last }, 0);
     this.listener.onNews();
   }
@@ -242,6 +279,10 @@ function newSource(member: Omit<Member, "feeds">): Source {
     done: undefined,
     saved: { cursor: undefined, failures: "" },
     isSaving: false,
+    lastTaken: 0n,
+    leftOut: 0,
+    savedAtMs: 0,
+    isAtEnd: false,
     acceptedAtMs: -Infinity,
     other: undefined,
     isResponding: false,

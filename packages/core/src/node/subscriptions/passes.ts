@@ -5,6 +5,7 @@
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
+import { refusal } from "../feeds/member-calls.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Subscription, SubscriptionTerms } from "../membership/subscription-facts.js";
@@ -38,3 +39,5 @@ export function lossOf({ environment, buckets }: PassParts, subscription: Subscr
 }
 
 export const CLOCK_WENT_BACK = "a clock was far ahead, so values that seemed expired are back";
+
+export const OTHER_PASS = refusal("knows the subscription otherwise");

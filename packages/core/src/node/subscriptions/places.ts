@@ -20,7 +20,7 @@ import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { SubscriptionProgress } from "../tombstones/subscription-progress.js";
-import { OTHER_PASS } from "./leader-service.js";
+import { OTHER_PASS } from "./passes.js";
 
 export interface PlacesOptions {
   readonly environment: Environment;
@@ -32,7 +32,7 @@ export interface PlacesOptions {
   readonly progress: SubscriptionProgress;
 }
 
-/** Also for a damaged copy, which gets a new place in the feed when it is repaired. */
+/** Also for a void purge, and for a damaged copy, which gets a new place in the feed when it is repaired. */
 const NO_PLACE: Place = { digest: 0n, expiredAtMs: 0, isOld: false, hasValue: false };
 const READS_AT_ONCE = 16;
 
@@ -73,6 +73,7 @@ export class Places {
     const { sinceMs, created } = subscription;
     const version = isRegisterBody(body) ? versionIn(body) : undefined;
     if (version !== undefined && compareBallots(version, NO_BALLOT) === 0) return NO_PLACE;
+    if (version === undefined && states.isVoid(body)) return NO_PLACE;
     const expiredAtMs = feedNumbers.expiredAtMs(body);
     return {
       digest: listedAs(environment.primitives, key, body, digest).digest,

@@ -12,6 +12,7 @@ import { MemberCalls, refusal, type MemberCallsOptions } from "../feeds/member-c
 import type { Jobs } from "../jobs.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import { serve } from "../rpc/serve.js";
+import { ErrorTexts } from "./error-texts.js";
 import { FeedExpiries, type ExpiriesOptions } from "./expiries.js";
 import { LeaderService, type LeaderServiceOptions } from "./leader-service.js";
 import type { LeaderRequest } from "./member-feeds.js";
@@ -22,7 +23,10 @@ import { WorkerRequests, type WorkerRequestsOptions } from "./worker-requests.js
 
 type Needed = ExpiriesOptions & LeaderServiceOptions & StatusOptions & WorkerRequestsOptions & MemberCallsOptions;
 
-export interface SubscriptionsOptions extends Omit<Needed, "scope" | "leaderService" | "calls" | "tell"> {
+export interface SubscriptionsOptions extends Omit<
+  Needed,
+  "scope" | "leaderService" | "errorTexts" | "calls" | "tell"
+> {
   readonly jobs: Jobs;
   readonly catchUp: Pick<CatchUp, "whenDone">;
   /** Whether this member has caught up with the others. */
@@ -46,19 +50,22 @@ export function composeSubscriptions(
 export class Subscriptions implements SubscriptionApi {
   readonly #scope: Scope;
   readonly #leaderService: LeaderService;
+  readonly #errorTexts: ErrorTexts;
   readonly #places: Places;
   readonly #status: SubscriptionStatus;
   readonly #workers: WorkerRequests;
+  #isLoaded = false;
 
   constructor(readonly options: SubscriptionsOptions) {
     const scope = (this.#scope = options.jobs.scope("subscriptions"));
-    const leaderService = (this.#leaderService = new LeaderService(options));
+    const errorTexts = (this.#errorTexts = new ErrorTexts(options));
+    const leaderService = (this.#leaderService = new LeaderService({ ...options, errorTexts }));
     this.#places = new Places(options);
-    this.#status = new SubscriptionStatus({ ...options, scope, leaderService });
     // A worker's request is only ever forwarded to another member.
     const calls: Needed["calls"] = new MemberCalls(options, (request, from, answer) =>
       this.handle(request as LeaderRequest, from, answer),
     );
+    this.#status = new SubscriptionStatus({ ...options, scope, leaderService, errorTexts, calls });
     this.#workers = new WorkerRequests({
       ...options,
       scope,
@@ -71,14 +78,22 @@ export class Subscriptions implements SubscriptionApi {
   start(): void {
     const { options } = this;
     const canServe = (): boolean => this.#canServe;
-    this.#scope.start(options.progress.load());
+    this.#scope.start(this.#load());
+    this.#scope.start(options.progress.run());
     this.#scope.start(new FeedExpiries(options).run(canServe));
     this.#scope.start(new SubscriptionUpkeep({ ...options, status: this.#status }).run(canServe));
+  }
+
+  *#load(): Task {
+    yield* this.options.progress.load();
+    yield* this.#errorTexts.checkLoaded();
+    this.#isLoaded = true;
   }
 
   /** Called when the node begins to stop. */
   resign(): void {
     this.#workers.resign();
+    this.options.progress.flush();
   }
 
   serve(request: SubscriptionRequest, reply: Reply<SubscriptionSaid>, hangup?: Hangup): void {
@@ -99,7 +114,7 @@ export class Subscriptions implements SubscriptionApi {
   handle(request: LeaderRequest, from: string, answer: (reply: Message) => void): void {
     if (this.#scope.isStopped) return answer(refusal("is stopping"));
     // A leader that is stopping still stores its last progress here.
-    const isResigning = request.kind === "lead" && request.step === "resign" && this.options.progress.isLoaded;
+    const isResigning = request.kind === "lead" && request.step === "resign" && this.#isLoaded;
     if (!this.#canServe && !isResigning) return answer(refusal("is starting or stopping"));
     if (request.kind === "lead") this.#scope.start(this.#leaderService.serve(request, from), answer);
     else if (request.kind === "feed-places") this.#scope.start(this.#places.serve(request), answer);
@@ -116,6 +131,6 @@ export class Subscriptions implements SubscriptionApi {
   }
 
   get #canServe(): boolean {
-    return this.options.progress.isLoaded && this.options.canServe();
+    return this.#isLoaded && this.options.canServe();
   }
 }

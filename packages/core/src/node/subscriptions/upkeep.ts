@@ -31,8 +31,9 @@ export class SubscriptionUpkeep {
     for (let looks = 0; ; looks++) {
       yield* changed.until(IDLE, () => !subscriptionFacts.isEmpty);
       yield* sleep(environment.clock, LOOK_MS, IDLE);
-      for (const subscription of canServe() ? subscriptionFacts.live() : []) {
-        if (looks % COUNT_EVERY === 0) status.recount(subscription);
+      const live = canServe() ? subscriptionFacts.live() : [];
+      if (looks % COUNT_EVERY === 0) status.backlogs.recount(live, "unasked");
+      for (const subscription of live) {
         // The members forget a bucket's deletion after a while, and a worker may come only later.
         const loss = lossOf(this.options, subscription);
         if (loss !== undefined) subscriptionFacts.reportLoss(subscription, loss);

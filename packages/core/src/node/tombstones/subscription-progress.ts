@@ -5,10 +5,10 @@
 import { Reader, Writer } from "../../base/bytes.js";
 import { BucketNames, namesOf } from "../../base/key-id.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { wait, type Task } from "../../base/task.js";
+import { IDLE, Signal, sleep, wait, type Task } from "../../base/task.js";
 import { cursorList, endingWithSpans } from "../../feeds/cursor-codec.js";
 import { hasPassed, type Cursor, type FeedNumber } from "../../feeds/feed.js";
-import type { Storage, StorageError } from "../../ports/storage.js";
+import type { MetaWrite, Storage } from "../../ports/storage.js";
 import { fields, uvarint, type ValueOf } from "../../wire/fields.js";
 import { failures, NO_FAILURES, since } from "../../wire/leader-messages.js";
 import { isWatched } from "../../wire/watch-messages.js";
@@ -43,6 +43,11 @@ const VERSION = 1;
  * later one may have taken writes since, so the other replicas must tell which of its states are old.
  */
 const TIMELY_MS = 5_000;
+/**
+ * A member stores one cursor in each `everyMs`, and `atOnce` of them after a quiet time. So the subscriptions of a busy
+ * cluster write no more than a single one would, and each repeats more changes after a power cut of all members.
+ */
+const SAVES = { everyMs: 100, atOnce: 16 };
 
 export interface ProgressOptions {
   readonly environment: Environment;
@@ -59,6 +64,9 @@ export class SubscriptionProgress {
    * although its earlier place was passed.
    */
   readonly announcedMs = new Map<string, number>();
+  /** The subscriptions whose progress is newer than what the disk has. */
+  readonly #unsaved = new Set<string>();
+  readonly #hasUnsaved = new Signal();
   isLoaded = false;
 
   constructor(readonly options: ProgressOptions) {
@@ -100,15 +108,50 @@ export class SubscriptionProgress {
    * Changes what is stored of a subscription. It applies at once: if a crash undoes it, changes are only delivered
    * again, and a tombstone that was removed meanwhile has been delivered.
    */
-  save(subscription: Subscription, change: Partial<Progress>, done: (error?: StorageError) => void = () => {}): void {
-    const { environment, storage } = this.options;
-    const name = PREFIX + fullNameOf(subscription);
-    const progress = { ...this.of(subscription), ...change };
-    const writer = new Writer(environment.primitives.text);
-    writer.u8(VERSION);
-    stored.write(writer, { ...progress, cursors: [progress.cursor] });
-    this.#known.set(fullNameOf(subscription), progress);
-    storage.apply({ meta: [{ name, value: seal(environment.primitives, name, writer.view()) }] }, done);
+  save(subscription: Subscription, change: Partial<Progress>): void {
+    this.#known.set(fullNameOf(subscription), { ...this.of(subscription), ...change });
+    this.#store([fullNameOf(subscription)]);
+  }
+
+  /** Like {@link save}, but the write may wait while many subscriptions are moving. */
+  saveSoon(subscription: Subscription, change: Partial<Progress>): void {
+    this.#known.set(fullNameOf(subscription), { ...this.of(subscription), ...change });
+    this.#unsaved.add(fullNameOf(subscription));
+    this.#hasUnsaved.wake();
+  }
+
+  /** Makes the writes that are waiting. */
+  *run(): Task {
+    const { clock } = this.options.environment;
+    for (let paidUntilMs = -Infinity; ;) {
+      yield* this.#hasUnsaved.until(IDLE, () => this.#unsaved.size > 0);
+      const nowMs = clock.monotonicMs();
+      paidUntilMs = Math.max(paidUntilMs, nowMs - SAVES.atOnce * SAVES.everyMs) + this.#unsaved.size * SAVES.everyMs;
+      this.flush();
+      if (paidUntilMs > nowMs) yield* sleep(clock, paidUntilMs - nowMs, IDLE);
+    }
+  }
+
+  flush(): void {
+    if (this.#unsaved.size > 0) this.#store([...this.#unsaved]);
+  }
+
+  #store(fullNames: readonly string[]): void {
+    const { primitives } = this.options.environment;
+    const meta = fullNames.flatMap((fullName): MetaWrite[] => {
+      const progress = this.#known.get(fullName);
+      this.#unsaved.delete(fullName);
+      if (progress === undefined) return [];
+      const writer = new Writer(primitives.text);
+      writer.u8(VERSION);
+      stored.write(writer, { ...progress, cursors: [progress.cursor] });
+      return [{ name: PREFIX + fullName, value: seal(primitives, PREFIX + fullName, writer.view()) }];
+    });
+    this.options.storage.apply({ meta }, (error) => {
+      if (error === undefined) return;
+      for (const fullName of fullNames) this.#unsaved.add(fullName);
+      this.#hasUnsaved.wake();
+    });
   }
 
   /** The live subscriptions of the key's bucket. */

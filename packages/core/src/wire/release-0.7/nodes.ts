@@ -3,5 +3,9 @@ import type { Message } from "../messages.js";
 import { formsOfClients } from "./clients.js";
 import type { Differences } from "./codecs.js";
 import { earlyRequests } from "./early-requests.js";
+import { formsOfSubscriptions } from "./subscriptions.js";
 
-export const codecsOfNodes: Differences<Message> = { forms: { ...formsOfClients }, early: earlyRequests };
+export const codecsOfNodes: Differences<Message> = {
+  forms: { ...formsOfClients, ...formsOfSubscriptions },
+  early: earlyRequests,
+};

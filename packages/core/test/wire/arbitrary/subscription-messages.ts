@@ -75,7 +75,15 @@ export const subscriptionMessages = {
   "subscription-status-said": fc.record({
     kind: kind("subscription-status-said"),
     statuses: list(
-      fc.record({ ...inPass, backlog: natural, ageMs: natural, idleMs: natural, isAbandoned: fc.boolean(), failures }),
+      fc.record({
+        ...inPass,
+        backlog: natural,
+        ageMs: natural,
+        idleMs: natural,
+        isAbandoned: fc.boolean(),
+        failures,
+        waiting: optional(fc.record({ end: number, keys: list(fc.record({ id: bytes(), number })) })),
+      }),
     ),
   }),
 };

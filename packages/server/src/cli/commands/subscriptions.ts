@@ -57,13 +57,13 @@ async function remove(
 }
 
 function tableOf(cli: Cli, { subscriptions }: SubscriptionList): string {
-  const rows = subscriptions.map(({ bucket, name, state, backlog, ageSeconds, failing, endsAt }) => [
+  const rows = subscriptions.map(({ bucket, name, state, backlog, estimated, ageSeconds, failing, endsAt }) => [
     printable(bucket),
     printable(name),
     state,
     ...(state === "ended"
       ? ["-", "-", "-"]
-      : [backlog, backlog === 0 ? "-" : durationText(1_000 * ageSeconds), failing]),
+      : [estimated ? `~${backlog}` : backlog, backlog === 0 ? "-" : durationText(1_000 * ageSeconds), failing]),
     state === "running" ? "-" : formatTime(endsAt),
   ]);
   return columns(cli.colours, ["bucket", "name", "state", "backlog", "age", "failing", "ends"], rows);

@@ -8,7 +8,7 @@ import type { MetricDefinition } from "./readings.js";
 const READINGS: readonly MetricDefinition<SubscriptionView>[] = [
   [
     "kvorum_subscription_backlog_keys",
-    "This node's share of the keys with a change that no handler has finished. Add up all nodes",
+    "An estimate of this node's share of the keys with a change that no handler has finished. Add up all nodes",
     ({ backlog }) => backlog,
   ],
   ["kvorum_subscription_age_seconds", "How long the oldest of those changes has waited", ({ ageMs }) => ageMs / 1_000],

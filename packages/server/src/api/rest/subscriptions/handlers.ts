@@ -105,6 +105,7 @@ function statusOf(view: SubscriptionView, mayList: boolean): SubscriptionStatus 
     ...(mayList && prefix !== "" && { prefix }),
     state,
     backlog,
+    estimated: view.isEstimate,
     ageSeconds: view.ageMs / 1_000,
     failing,
     failingKeys: mayList ? [...view.failingKeys] : [],

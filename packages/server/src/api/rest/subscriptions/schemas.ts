@@ -41,7 +41,8 @@ const subscriptionStatus = z.object({
   key: key.optional(),
   prefix: prefix.optional(),
   state: z.enum(["running", "idle", "ended"]),
-  backlog: count.meta({ description: "About how many keys have a change that no handler has finished" }),
+  backlog: count.meta({ description: "How many keys have a change that no handler has finished" }),
+  estimated: z.boolean().meta({ description: "Whether the backlog and its age are estimates, as for a long backlog" }),
   ageSeconds: z.number().meta({ description: "How long the oldest of those changes has waited" }),
   failing: count.meta({ description: "How many keys have failed, and are being retried" }),
   failingKeys: z
