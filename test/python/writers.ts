@@ -1,13 +1,9 @@
 /** The steps of the stories, once with the TypeScript client and once with the Python client, in a process of its own. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { connect, type Document, type Transaction } from "../../packages/client/src/index.js";
 import type { KvorumNode } from "../support/node.js";
-import { clientFolder, tool } from "./tools.js";
+import { startSteps } from "./tools.js";
 
 export type Counts = Record<string, number>;
 export type Value = Record<string, unknown>;
@@ -118,19 +114,11 @@ async function inTypeScript(nodes: readonly KvorumNode[], name: string): Promise
 
 /** It gets only the first node's URL, so it must learn the others to fail over. */
 async function inPython(nodes: readonly KvorumNode[], name: string): Promise<Writer> {
-  const args = [join(clientFolder, "tests/writer.py"), String(nodes[0]?.http.url), name, String(TIMEOUT_SECONDS)];
-  const env = { ...process.env, PYTHONPATH: join(clientFolder, "src") };
-  const child = spawn(await tool("python"), args, { env, stdio: ["pipe", "pipe", "inherit"] });
-  const ended = once(child, "exit");
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const python = await startSteps("writer.py", [String(nodes[0]?.http.url), name, String(TIMEOUT_SECONDS)]);
   const step =
     (method: keyof Writer) =>
-    async (...parameters: unknown[]) => {
-      child.stdin.write(`${JSON.stringify([method, ...parameters])}\n`);
-      const line = await lines.next();
-      if (line.done === true) throw new Error(`the Python writer has ended in ${method}`);
-      return JSON.parse(line.value);
-    };
+    (...parameters: unknown[]) =>
+      python.step(method, ...parameters);
   const steps = [
     "open",
     "read",
@@ -146,7 +134,7 @@ async function inPython(nodes: readonly KvorumNode[], name: string): Promise<Wri
     "page",
     "migrate",
   ] as const;
-  const close = async (): Promise<void> => void (child.kill(), await ended);
+  const close = (): Promise<void> => python.close();
   return { ...(Object.fromEntries(steps.map((each) => [each, step(each)])) as Omit<Writer, "close">), close };
 }
 

@@ -19,7 +19,7 @@ CYCLE.append(CYCLE)
     [
         (float("nan"), "'/a.*/0' is NaN"),
         (float("-inf"), "is -Infinity"),
-        (datetime.datetime(2027, 1, 1), "datetime.*isoformat"),
+        (datetime.datetime(2027, 1, 1), "datetime.*with a model"),
         (decimal.Decimal(1), "Decimal"),
         ({1: "one"}, "int key 1"),
         ({None: 1}, "NoneType key"),
@@ -101,7 +101,14 @@ def test_every_key_is_itself(kv, name):
         (lambda docs: docs.update("k", {"n": 1}), "takes a function"),
         (lambda docs: docs.patch("k"), "either"),
         (lambda docs: docs.patch("k", [{"op": "add"}]), "dict of fields"),
-        (lambda docs: docs.patch("k", {"a": 1}, increment={"/n": 1}), "either"),
+        (lambda docs: docs.patch("k", {"a": 1}, increment={"/n": 1}), "beside increment, assign a field with set="),
+        (lambda docs: docs.patch("k", {"a": 1, "increment": {"/n": 1}}), r"as in patch\(key, increment="),
+        (lambda docs: docs.patch("k", set={"a": 1}), "JSON Pointer"),
+        (lambda docs: docs.find("byOwner", ["ada"]), "equal=\\["),
+        (lambda docs: docs.find("byOwner", equal="ada"), "a list of values"),
+        (lambda docs: docs.count("byOwner", ["ada"]), "equal=\\["),
+        (lambda docs: docs.collection("k").count({"status": "open"}), "name of an index"),
+        (lambda docs: docs.count(), r"iterate over keys\(\)"),
         (lambda docs: docs.patch("k", increment={"/n": 1}), '"sum"'),
         (lambda docs: list(docs.entries(limit=-1)), "limit"),
         (lambda docs: list(docs.entries(prefix=1)), "prefix must be a string"),
@@ -180,11 +187,10 @@ def test_tokens_and_permissions(secure_node, name):
         with fails("forbidden", "list"):
             list(kv.documents(name).entries())
         counters = kv.documents(name, merge={"/n": "sum"})
-        with pytest.warns(kvorum.KvorumWarning, match="configure permission"):
-            assert counters.get("k") is None
+        assert counters.get("k") is None
         with fails("forbidden", "/n.*configure permission"):
             counters.put("k", {"n": 1})
-        with pytest.warns(kvorum.KvorumWarning), fails("forbidden", "consistent.*configure permission"):
+        with fails("forbidden", "consistent.*configure permission"):
             kv.consistent_bucket(f"{name}-c").get("k")
         operator.configure(name, merge={"/n": "sum"})
         assert counters.patch("k", increment={"/n": 1}).value == {"n": 1}

@@ -26,6 +26,20 @@ def test_a_function_resolves_siblings(kv, name):
     assert scores.get("k") is None
 
 
+def test_a_put_after_a_get_loses_no_value_and_piles_up_no_siblings(kv, name):
+    carts = kv.bucket(name, resolve=lambda all_: sorted({*each for each in all_}))
+    carts.put("k", [])
+    for item in range(5):
+        carts.put("k", [*carts.get("k").value, item])
+    one, other = carts.get("k"), carts.get("k")
+    assert (one.value, one.siblings) == ([0, 1, 2, 3, 4], 1)
+    carts.put("k", [*one.value, 5])
+    carts.put("k", [*other.value, 6])
+    assert carts.get("k").value == [0, 1, 2, 3, 4, 5, 6]
+    carts.put("k", [7])
+    assert carts.get("k").value == [0, 1, 2, 3, 4, 5, 6, 7]
+
+
 def test_the_last_write_wins(kv, name):
     quotes = kv.bucket(name, resolve="newest")
     for price in (3, 9, 4):

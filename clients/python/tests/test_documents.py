@@ -212,8 +212,9 @@ def test_a_list_reports_unreadable_items_after_the_others(kv, name):
 def test_a_declaration_adds_and_never_changes(kv, name):
     kv.documents(name, merge={"/a": "sum", "/b": "set"}, indexes={"i": {"paths": ["/a"]}}).get("k")
     later = kv.documents(name, merge={"/a": "max", "/c": "sum"}, indexes={"i": {"paths": ["/c"]}})
-    with pytest.warns(kvorum.KvorumWarning, match="the rule max for /a, but its rule sum applies"):
-        later.put("k", {})
+    later.put("k", {})
+    with fails("bad-parameter", "the rule max for /a, but its rule sum applies"):
+        later.put("k", {"a": 1})
     with fails("bad-parameter", r'\["/c"\], but has \["/a"\]'):
         list(later.find("i"))
     assert kv.configure(name, r=1)["merge"] == {"/a": "sum", "/b": "set", "/c": "sum"}
@@ -221,7 +222,6 @@ def test_a_declaration_adds_and_never_changes(kv, name):
         kv.documents(name, ordered=True).get("k")
 
 
-@pytest.mark.filterwarnings("ignore::kvorum.KvorumWarning")
 def test_a_path_with_another_rule_than_the_declared_one_is_not_written(kv, name):
     kv.documents(name, merge={"/lines/*/n": "max"}).put("k", {"lines": [{"id": 1, "n": 5}]})
     mine = kv.documents(name, merge={"/lines/*/n": "sum"})

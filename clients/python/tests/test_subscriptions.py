@@ -1,10 +1,11 @@
 """Subscriptions and counts."""
 
 import asyncio
+import json
 import threading
 
 import pytest
-from faulty import refuses
+from faulty import fails, refuses, responds
 
 import kvorum
 
@@ -76,6 +77,13 @@ def test_a_worker_outlasts_refusals(proxy, kv, name):
     flaky = proxy(refuses, refuses, on=f"/v1/subscriptions/{name}/copy/changes")
     with kvorum.connect([flaky.url], timeout=60) as other:
         assert drain(other.documents(name), 1) == {"k": 1}
+
+
+def test_a_restart_ends_a_worker_that_could_not_learn_of_it(proxy, name):
+    restart = responds(200, json.dumps({"restart": {"ticket": "1", "reason": "the bucket was restored"}}))
+    restored = proxy(restart, on=f"/v1/subscriptions/{name}/copy/changes", then=responds(200, '{"changes": []}'))
+    with kvorum.connect([restored.url], timeout=60) as kv, fails("subscription-restarted", "restored.*on_error"):
+        kv.documents(name).subscribe("copy", print)
 
 
 def test_a_task_runs_handlers_at_once_until_it_is_cancelled(node, kv, name):

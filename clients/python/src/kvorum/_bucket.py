@@ -1,11 +1,12 @@
 """Values whose concurrent versions (siblings) the program resolves in a way that it chooses."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Literal
 
 from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header
 from ._cluster import Cluster
-from ._codecs import Codec
+from ._codecs import Codec, operation_value
 from ._conflicts import conflicts_in
 from ._declaration import Declaration
 from ._errors import ConflictError, ValidationError, bad_parameter
@@ -33,10 +34,18 @@ class Bucket(Keyspace[Resolved]):
             raise bad_parameter(f'resolve is "merge", "newest", a function or None, not {resolve!r}')
         if resolve == "merge" and codec.name == "bytes":
             raise bad_parameter('resolve="merge" needs the codec "json" or "text"')
-        super().__init__(cluster, name, declaration, r, w)
+        super().__init__(cluster, name, declaration, codec.model, r, w)
         self._codec = codec
         self._resolve = resolve
         self._siblings = "merge" if resolve == "merge" else None
+
+    async def get(self, key: str, *, timeout: Duration | None = None) -> Resolved | None:
+        """Returns None if the key has no value."""
+        with self._cluster.call(timeout) as call:
+            await self._declaration.ensure(call)
+            item = await self._read(call, key)
+            self._cluster.last_read = self._path_and_sort(key), item
+            return await self._found(item) if item["siblings"] else None
 
     async def put(
         self,
@@ -51,13 +60,32 @@ class Bucket(Keyspace[Resolved]):
     ) -> Resolved:
         """Replaces the versions that `context` covers, or with "current" all that exist now.
 
-        Without a context it replaces nothing, so an existing value stays as a sibling of the new one.
+        Without a context, an existing value stays as a sibling of the new one, unless no read could tell.
         """
         with self._cluster.call(timeout) as call:
             headers, body = self._encode(value)
+            if context is OMITTED and (ttl, expires, idempotency_key) == (None, None, None):
+                context = await self._outweighed(key, operation_value(headers, body))
             headers |= expiry_header(ttl, expires) | ({} if context is OMITTED else context_header(context))
             reply = await self._write(call, "PUT", key, headers, body, idempotency_key=idempotency_key)
             return Resolved(*self._names(key), value, reply.response.headers.get("Kvorum-Context", ""), 1)
+
+    async def _outweighed(self, key: str, written: Json) -> str | OMITTED:
+        """The context of the latest read, if its versions and the `written` one resolve to just the written value.
+
+        Then replacing those versions loses nothing, even if another thread has read them. So a loop of `get` and `put`
+        piles up no siblings, while two writers that have read the same version still keep both their values (I2804).
+        """
+        read = self._cluster.last_read
+        if read is None or read[0] != self._path_and_sort(key) or not (siblings := read[1]["siblings"]):
+            return OMITTED
+        self._cluster.last_read = None
+        if self._resolve not in (None, "merge") and not any("expires" in each for each in siblings):
+            with suppress(Exception):
+                together = await self._found(read[1] | {"siblings": [*siblings, written]})
+                if together.value == self._codec.decode(key, written):
+                    return together.context
+        return OMITTED
 
     async def update(
         self,

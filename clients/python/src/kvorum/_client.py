@@ -16,8 +16,9 @@ from ._io import IO
 from ._json import dumps
 from ._keyspace import Quorum
 from ._locks import Lock
-from ._models import Migrate, Plain, model_of, schema_of
+from ._models import Migrate, Plain, adapter_of, model_of
 from ._transactions import transact
+lazy from ._schemas import schema_of
 
 MergeRules = Mapping[str, str | Mapping[str, str]]
 Indexes = Mapping[str, Mapping[str, Any]]
@@ -144,8 +145,9 @@ class Client:
 
         `schema` is a JSON Schema or a Pydantic model, which the nodes then enforce on the writes of all clients.
         """
-        if "schema" in settings:
-            settings["schema"] = schema_of(settings["schema"])
+        if not isinstance(schema := settings.get("schema"), dict | None):
+            adapter = adapter_of(schema)
+            settings["schema"] = schema_of(adapter)
         bucket = segment_of(name, "the bucket's name")
         request = Request("PATCH", f"/v1/buckets/{bucket}", body=dumps(settings).encode(), is_timed=False, writes=True)
         with self._cluster.call(timeout) as call:

@@ -138,6 +138,8 @@ class Cluster:
         self._discover = discover
         self._is_closed = False
         self._warned: set[str] = set()
+        self.last_read: tuple[object, dict[str, Any]] | None = None
+        """The key and the envelope of the latest `get` of a `kv.bucket`."""
 
     def call(self, timeout: Duration | None, *, is_next_step: bool = False) -> Call:
         """A next step, such as a list's second page, continues earlier work, and so is never shed during a flood."""

@@ -24,7 +24,7 @@ class Codec:
     def encode(self, value: Any, stored: Json | None = None) -> tuple[dict[str, str], bytes]:
         """Returns the headers and the body of a write. An edit of a `stored` value keeps what the model lacks."""
         if self.name == "json":
-            _, text = self.model.edit(stored and text_in(stored), value)  # type: ignore[arg-type]
+            _, text = self.model.edit(text_in(stored) if stored else None, value)
             return {"Content-Type": "application/json"}, text.encode()
         if self.name == "text" and isinstance(value, str):
             if has_surrogate(value):

@@ -5,6 +5,7 @@ from typing import Any
 from ._cluster import Call, Cluster, Request
 from ._errors import KvorumError, bad_parameter
 from ._json import dumps, loads
+from ._paths import names_of
 
 _PARTS = ("merge", "indexes")
 
@@ -43,13 +44,10 @@ class Declaration:
             try:
                 settings = (await self._cluster.request(call, change)).json()
             except KvorumError as error:
+                # Without the permission, `_obstacle` refuses the calls that need what is missing.
                 if error.code != "forbidden":
                     error.message = f"cannot add {dumps(missing)} to the bucket {self._bucket}: {error.message}"
                     raise
-                self._cluster.warn(self._forbidden(missing).message)
-        # Reads are merged by the bucket's rule too, and a program that only reads gets no error.
-        for text in self._disputes(settings).values():
-            self._cluster.warn(text)
         return settings
 
     async def disputes(self, call: Call) -> dict[str, str]:
@@ -57,9 +55,18 @@ class Declaration:
         if self._settings is None or not self._disputes(self._settings):
             return {}
         # An operator may have given the bucket the declared rule since.
+        return self._disputes(await self._refresh(call))
+
+    async def has_rules(self, call: Call, needed: list[tuple[str, str]]) -> bool:
+        """Whether the bucket certainly has each rule at its path. If not, a node must judge a patch that needs them."""
+        if needed and (self._settings is None or not _has_rules(self._settings, needed)):
+            await self._refresh(call)
+        return not needed or _has_rules(self._settings or {}, needed)
+
+    async def _refresh(self, call: Call) -> dict[str, Any]:
         request = Request("GET", f"/v1/buckets/{self._bucket}", is_timed=False)
         self._settings = settings = (await self._cluster.request(call, request)).json()
-        return self._disputes(settings)
+        return settings
 
     def _disputes(self, settings: dict[str, Any]) -> dict[str, str]:
         disputes = {}
@@ -95,6 +102,24 @@ class Declaration:
     def _forbidden(self, missing: dict[str, Any]) -> KvorumError:
         why = "adding that takes a token with the configure permission"
         return KvorumError("forbidden", f"the bucket {self._bucket} lacks {dumps(missing)}: {why}")
+
+
+def _has_rules(settings: dict[str, Any], needed: list[tuple[str, str]]) -> bool:
+    if settings.get("conflicts") == "lww" or settings.get("changes") == "off":
+        return False
+    rules = [(names_of(pointer), rule) for pointer, rule in settings.get("merge", {}).items()]
+    for pointer, wanted in needed:
+        path = names_of(pointer)
+        along = [
+            (names, rule) for names, rule in rules if all(a in ("*", b) for a, b in zip(names, path, strict=False))
+        ]
+        if any(len(names) < len(path) and "whole" in rule for names, rule in along):
+            return False
+        # Of the rules that match, the one that has a name where the others have `*` applies.
+        here = [([name == "*" for name in names], rule) for names, rule in along if len(names) == len(path)]
+        if not here or min(here, key=lambda each: each[0])[1] != wanted:
+            return False
+    return True
 
 
 def _shape_of(index: dict[str, Any]) -> str:

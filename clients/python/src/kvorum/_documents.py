@@ -5,13 +5,15 @@ from contextlib import suppress
 from typing import Any
 
 from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header
-from ._changes import patch_of, patched
 from ._cluster import Call, Cluster, Request
+from ._conflicts import conflicts_in
 from ._declaration import Declaration
 from ._errors import KvorumError, bad_parameter
 from ._json import Json, dumps, loads
-from ._keyspace import ENVELOPE, Change, Keyspace, Quorum, not_found, suppress_missing
-from ._models import Model, Plain, has_unknown_fields
+from ._keyspace import ENVELOPE, Change, Keyspace, Quorum, maybe_repeated, not_found, suppress_missing
+from ._model_patches import Patched, decided, two_steps
+from ._models import Model, Plain
+from ._patches import Patch, patch_of
 from ._results import Document, Snapshot, extras_in
 from ._views import View, context_with, deletes_in, split_context, versions_in, view_of
 
@@ -20,8 +22,12 @@ _JSON_TYPE = "application/json"
 # A context begins with a name that each read has for itself.
 _READ_NAME_LENGTH = 24
 
-_Edit = Callable[[str | None], Awaitable[tuple[str | None, str]]]
-"""Takes the stored JSON, and returns what `Plain.edit` does."""
+_Edit = Callable[[str | None, View | None], Awaitable[tuple[str | None, str]]]
+"""Takes the JSON to start from, and the view of the document if there is one. Returns what `Plain.edit` does."""
+
+
+class _Resolves(Exception):
+    """A patch may assign a path that has a conflict. That resolves it, which an update cannot tell a node."""
 
 
 class Documents(Keyspace[Document]):
@@ -39,8 +45,7 @@ class Documents(Keyspace[Document]):
         r: Quorum | None,
         w: Quorum | None,
     ) -> None:
-        super().__init__(cluster, name, declaration, r, w)
-        self._model = model
+        super().__init__(cluster, name, declaration, model, r, w)
         self._initial = None if initial is None else model.write(initial, "initial")
 
     async def get(self, key: str, *, timeout: Duration | None = None) -> Document | None:
@@ -96,7 +101,7 @@ class Documents(Keyspace[Document]):
                     raise bad_parameter(f"base is what get or put returned, not a {type(base).__name__}")
                 context, old = (None, old) if base is None else (base.context, base.json)
             elif isinstance(context, str) and isinstance(self._model, Model):
-                old = await self._base_of(call, key, context)
+                old = await self._base_of(call, key, context, self._model)
             context, only = split_context(context)
             shown, text = self._model.edit(old, value)
             headers, body = _save(text, old, shown)
@@ -108,7 +113,7 @@ class Documents(Keyspace[Document]):
             following = context_with(reply.response.headers["Kvorum-Context"], only)
             return Snapshot(*self._names(key), self._model.read(text), following, text)
 
-    async def _base_of(self, call: Call, key: str, context: str) -> str | None:
+    async def _base_of(self, call: Call, key: str, context: str, model: Model) -> str | None:
         """A model needs the value that was read, and a context names it only while nobody else has written."""
         item = await self._read(call, key)
         if (only := split_context(context)[1]) is not None:
@@ -122,7 +127,7 @@ class Documents(Keyspace[Document]):
         now = await self._found(item)
         if now.context[_READ_NAME_LENGTH:] == context[_READ_NAME_LENGTH:]:
             return now.json
-        if has_unknown_fields(loads(self._model.shown(now.json)), loads(self._model.write(now.value))):
+        if model.hides_fields(now.json):
             why = f"{key!r} has changed since that read, and this save would remove fields that the model lacks"
             raise bad_parameter(f"{why}: pass what get returned as base")
         return None
@@ -145,7 +150,7 @@ class Documents(Keyspace[Document]):
         with self._cluster.call(timeout) as call:
             start = self._initial if initial is None else self._model.write(initial, "initial")
 
-            async def edit(old: str | None) -> tuple[str | None, str]:
+            async def edit(old: str | None, _: View | None) -> tuple[str | None, str]:
                 return self._model.edit(old, await self._changed(call, change, old and self._model.read(old)))
 
             return await self._update(call, key, edit, start, if_exists, expiry_header(ttl, expires))
@@ -162,7 +167,7 @@ class Documents(Keyspace[Document]):
                     raise not_found(key)
                 view = view_of(item, self._model) if item["siblings"] else None
                 old = view.json if view else initial
-                shown, text = await edit(old)
+                shown, text = await edit(old, view)
                 headers, body = _save(text, old, shown)
                 headers |= ENVELOPE | context_header(item["context"]) | expiry
                 # With `rebase`, the node responds with 412 if it has a version that the read has not seen.
@@ -192,38 +197,54 @@ class Documents(Keyspace[Document]):
         Pass either `fields`, a JSON Merge Patch in which None removes a field, or operations by JSON Pointer.
         `increment` needs the merge rule "sum" at its path, and `add` and `remove` need the rule "set".
         """
-        initial = self._initial or self._model.defaults()
-        headers, body = patch_of(fields, initial, set=set, increment=increment, add=add, remove=remove)
-        headers |= ENVELOPE | expiry_header(ttl, expires)
-        # A merge patch has no place for the initial value, so an update creates the document in that case.
-        if if_exists or (fields is not None and initial not in (None, "{}")):
-            headers["If-Match"] = "*"
+        patch = patch_of(fields, set=set, increment=increment, add=add, remove=remove)
+        model, initial, expiry, view = self._model, self._initial, expiry_header(ttl, expires), None
         with self._cluster.call(timeout) as call:
-            view = await self._view(call, key)
-            if isinstance(self._model, Model) and (view or not if_exists):
-                start = self._model.shown(view.json) if view else initial or "{}"
-                self._model.check_patch(start, headers["Content-Type"], body, idempotency_key is not None)
-            if view:
-                await self._store_defaults(call, key, view.json)
+            if isinstance(model, Model):
+                await self._declaration.ensure(call, writes=True)
+                # As an update, the patch stores exactly what the model has checked. But only a node can tell a repeat.
+                if idempotency_key is None and await self._declaration.has_rules(call, patch.rules()):
+                    with suppress(_Resolves):
+                        return await self._patch_as_update(call, key, patch, if_exists, expiry)
+                view = await self._view(call, key)
+                if view is None and if_exists:
+                    raise not_found(key)
+                with maybe_repeated(idempotency_key):
+                    first, sent, initial = two_steps(model, view.json if view else None, initial, patch)
+                if first is not None and view is None and fields is not None:
+                    await self._patch_as_update(call, key, patch, False, expiry, may_resolve=False)
+                elif first is not None:
+                    await self._store_defaults(call, key, None if view else first)
+                patch = sent
+            headers, body = patch.encode(initial)
+            headers |= ENVELOPE | expiry
+            # A merge patch has no place for the initial value, so an update creates the document in that case.
+            if if_exists or (fields is not None and initial not in (None, "{}")):
+                headers["If-Match"] = "*"
+            query = {**_AS_DOCUMENT, "only": view and view.only}
             reply = await self._write(
-                call,
-                "PATCH",
-                key,
-                headers,
-                body,
-                query={**_AS_DOCUMENT, "only": view and view.only},
-                idempotency_key=idempotency_key,
-                expected=(200, 412),
+                call, "PATCH", key, headers, body, query=query, idempotency_key=idempotency_key, expected=(200, 412)
             )
             if reply.response.status_code == 200:
                 return await self._found(reply.json())
             if if_exists:
                 raise not_found(key)
+            return await self._patch_as_update(call, key, patch, False, expiry, may_resolve=False)
 
-            async def edit(old: str | None) -> tuple[str | None, str]:
-                return old, dumps(patched(old and loads(old), loads(body)))
+    async def _patch_as_update(
+        self, call: Call, key: str, patch: Patch, if_exists: bool, expiry: dict[str, str], may_resolve: bool = True
+    ) -> Document:
+        model = self._model
 
-            return await self._update(call, key, edit, initial, False, expiry_header(ttl, expires))
+        async def edit(old: str | None, view: View | None) -> tuple[str | None, str]:
+            if may_resolve and view and any(patch.may_assign(each.path) for each in view.conflicts):
+                raise _Resolves
+            if not isinstance(model, Model):
+                return old, dumps(patch.applied(old and loads(old)))
+            result = Patched(model, old or "{}", patch)
+            return result.shown, result.text
+
+        return await self._update(call, key, edit, self._initial or model.defaults() or "{}", if_exists, expiry)
 
     async def _view(self, call: Call, key: str) -> View | None:
         """What the model shows of the document before a write. Without a model, there is no need to read it."""
@@ -233,18 +254,16 @@ class Documents(Keyspace[Document]):
         item = await self._read(call, key)
         return view_of(item, self._model) if item["siblings"] else None
 
-    async def _store_defaults(self, call: Call, key: str, stored: str) -> None:
+    async def _store_defaults(self, call: Call, key: str, initial: str | None) -> None:
         """A node patches what is stored, so an increment of a field with a default would start from 0."""
-        if self._model.shown(stored) == stored:
-            return
 
-        async def edit(old: str | None) -> tuple[str | None, str]:
-            shown = self._model.shown(old or stored)
+        async def edit(old: str | None, _: View | None) -> tuple[str | None, str]:
+            shown = self._model.shown(old or "{}")
             return shown, shown
 
         with suppress_missing():
-            await self._update(call, key, edit, None, True, {})
-        call.may_have_written = False
+            await self._update(call, key, edit, initial, initial is None, {})
+        call.may_have_written = initial is not None
 
     async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:
         """Gives the document a new time to live, or none with 0. Returns whether there was one."""
@@ -276,17 +295,19 @@ class Documents(Keyspace[Document]):
         with self._cluster.call(timeout) as call:
             context, only = split_context(context)
             whole = None
-            if only is not None or (context is OMITTED and isinstance(self._model, Model)):
+            if only is not None or isinstance(self._model, Model):
                 await self._declaration.ensure(call, writes=True)
                 now = await self._read(call, key)
                 view = view_of(now, self._model) if now["siblings"] else None
-                is_refused = only is not None or (view is not None and view.only is not None)
+                is_refused = only is not None or (context is OMITTED and view is not None and view.only is not None)
                 if is_refused and not (choices == [[""]] and deletes_in(now)):
                     context = now["context"] if context is OMITTED else context
                     whole = self._whole_in(choices, now, view)
                     # A concurrent delete is a conflict that the nodes know of, and only a decision ends it.
                     if deletes_in(now):
                         choices, whole = [["", loads(whole)]], None
+                elif view is not None and isinstance(self._model, Model):
+                    choices = decided(self._model, view.json, conflicts_in(now), choices)
             method, kind = ("PATCH", "application/vnd.kvorum.decision+json") if whole is None else ("PUT", _JSON_TYPE)
             headers = {"Content-Type": kind, **ENVELOPE} | ({} if context is OMITTED else context_header(context))
             body = (whole or dumps(choices, "the decision")).encode()

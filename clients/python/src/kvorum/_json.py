@@ -6,12 +6,13 @@
 import json
 import math
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from decimal import Decimal
 from json.encoder import encode_basestring
 from typing import Any
 
 from ._errors import ValidationError
+from ._paths import pointer_of
 
 Json = dict[str, Any]
 
@@ -22,8 +23,10 @@ _ADVICE = {
     "set": "use a sorted list",
     "frozenset": "use a sorted list",
     "bytes": 'encode it as a string, or use a bucket with codec="bytes"',
-    "datetime": "store its isoformat()",
-    "date": "store its isoformat()",
+    "datetime": 'open the bucket with a model, or use a string such as "2027-01-05T10:00:00Z"',
+    "date": "open the bucket with a model, or use its isoformat()",
+    "Decimal": "use its str()",
+    "UUID": "open the bucket with a model, or use its str()",
 }
 
 
@@ -93,10 +96,6 @@ def _refuse_constant(name: str) -> None:
 _DECODER = json.JSONDecoder(parse_float=_parse_float, parse_constant=_refuse_constant)
 
 
-def pointer_of(steps: Iterable[object]) -> str:
-    return "".join("/" + str(step).replace("~", "~0").replace("/", "~1") for step in steps)
-
-
 def dumps(value: Any, what: str = "the value") -> str:
     """Raises a ValidationError with the path of the first part that JSON cannot hold."""
     try:
@@ -133,7 +132,7 @@ def _encode(value: Any) -> str:
         return float.__repr__(value)
     if isinstance(value, list):
         return "[" + ",".join([_encode_at(index, part) for index, part in enumerate(value)]) + "]"
-    if isinstance(value, dict):
+    if isinstance(value, dict | frozendict):
         return "{" + ",".join([f"{_encode_key(name)}:{_encode_at(name, part)}" for name, part in value.items()]) + "}"
     kind = type(value).__name__
     advice = _ADVICE.get(kind, "convert it to a dict, a list, a string or a number")

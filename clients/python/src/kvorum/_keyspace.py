@@ -6,7 +6,7 @@ import uuid
 from abc import ABC, abstractmethod
 from collections.abc import AsyncGenerator, Callable, Collection, Generator, Iterable, Mapping
 from contextlib import aclosing, contextmanager
-from typing import Any, Literal, Self
+from typing import Any, Literal, Never, Self
 
 from ._arguments import Duration, Moment, context_header, expiry_fields, header_of, seconds_of, segment_of, text_of
 from ._batches import results_of
@@ -16,6 +16,7 @@ from ._codecs import operation_value
 from ._declaration import Declaration
 from ._errors import KvorumError, ValidationError, bad_parameter, error_of
 from ._json import Json, dumps, loads_response
+from ._models import Plain
 from ._results import Event
 from ._subscriptions import CHANGES_MAX, OnError, Stop, Subscription, Worker
 from ._watch import follow
@@ -36,12 +37,19 @@ class Keyspace[Found](ABC):
     """How the node merges what it reads: the parameter `siblings`."""
 
     def __init__(
-        self, cluster: Cluster, name: str, declaration: Declaration, r: Quorum | None = None, w: Quorum | None = None
+        self,
+        cluster: Cluster,
+        name: str,
+        declaration: Declaration,
+        model: Plain,
+        r: Quorum | None = None,
+        w: Quorum | None = None,
     ) -> None:
         self.name = name
         self._cluster = cluster
         self._bucket = segment_of(name, "the bucket's name")
         self._declaration = declaration
+        self._model = model
         self._r, self._w = r, w
         self._collection: str | None = None
 
@@ -194,7 +202,7 @@ class Keyspace[Found](ABC):
     def find(
         self,
         index: str,
-        *,
+        *misplaced: Never,
         equal: list[Any] | None = None,
         prefix: str | None = None,
         start: Any = None,
@@ -205,6 +213,7 @@ class Keyspace[Found](ABC):
         timeout: Duration | None = None,
     ) -> AsyncGenerator[Found]:
         """Queries an index. `equal` has values for its first paths, and the other bounds apply to the next path."""
+        _check_query("find", index, misplaced, equal)
         path, query = self._search_of(index, equal, prefix, start, end)
         query["reverse"] = "true" if reverse else None
         return self._list(path, query, limit, cursor, timeout, index)
@@ -213,14 +222,16 @@ class Keyspace[Found](ABC):
         self, index: str, equal: list[Any] | None, prefix: str | None, start: Any, end: Any
     ) -> tuple[str, Json]:
         bounds = {"equal": equal, "start": start, "end": end}
-        query: Json = {name: dumps(bound, name) for name, bound in bounds.items() if bound is not None}
+        query: Json = {
+            name: dumps(self._model.indexed(bound), name) for name, bound in bounds.items() if bound is not None
+        }
         path = f"/v1/indexes/{self._bucket}/{segment_of(index, 'the name of the index')}"
         return path, query | {"key": self._collection, "prefix": prefix}
 
     async def count(
         self,
         index: str | None = None,
-        *,
+        *misplaced: Never,
         equal: list[Any] | None = None,
         prefix: str | None = None,
         start: Any = None,
@@ -230,8 +241,10 @@ class Keyspace[Found](ABC):
     ) -> int:
         """Counts what `find` would list, or without an index what a collection's `range` would, up to `limit`."""
         _check_limit(limit)
+        _check_query("count", index, misplaced, equal)
         if index is None and (self._collection is None or equal is not None):
-            raise bad_parameter("count needs the name of an index, unless it counts a range of a collection")
+            why = "count needs the name of an index, unless it counts a range of a collection"
+            raise bad_parameter(f"{why}; to count all keys of a bucket, iterate over keys()")
         path, query = (
             self._range_of(prefix, start, end) if index is None else self._search_of(index, equal, prefix, start, end)
         )
@@ -265,7 +278,8 @@ class Keyspace[Found](ABC):
 
         `handler` gets each key's last state, or its delete, at least once. If it raises, `on_error` gets the error and
         the change, and the key comes again later. `on_error` gets the code "subscription-restarted" and no change
-        before all keys come again because the bucket has lost data. `timeout` limits the wait for `on_ready`.
+        before all keys come again because the bucket has lost data. Without `on_error`, that error ends this call.
+        `timeout` limits the wait for `on_ready`.
         """
         if not callable(handler):
             raise bad_parameter("subscribe takes a name, and then a function that handles a change")
@@ -462,8 +476,24 @@ def _check_limit(limit: int | None) -> None:
         raise bad_parameter(f"limit is a whole number that is not negative, not {limit!r}")
 
 
+def _check_query(call: str, index: object, misplaced: tuple[object, ...], equal: object) -> None:
+    if misplaced or not isinstance(index, str | None) or not isinstance(equal, list | None):
+        example = f'{call}("byOwner", equal=["ada"])'
+        raise bad_parameter(f"{call} takes the name of an index, and in equal a list of values, as in {example}")
+
+
 def not_found(key: str) -> KvorumError:
     return KvorumError("not-found", f"{key!r} has no value, and if_exists forbids creating it")
+
+
+@contextmanager
+def maybe_repeated(idempotency_key: str | None) -> Generator[None]:
+    """A patch may be refused because the value already has the change of an earlier call with the same key."""
+    try:
+        yield
+    except ValidationError as error:
+        error.effect = error.effect if idempotency_key is None else "unknown"
+        raise
 
 
 @contextmanager

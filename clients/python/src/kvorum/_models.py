@@ -1,30 +1,30 @@
 """Converts between stored JSON and the instances of a program's model. Only a program with a model needs Pydantic.
 
-An edit stores only what the program has changed. The rest stays as it was stored, also fields that the model lacks:
-
-    stored    {"name": "Ada", "tier": 2}                    `tier` comes from a newer model
-    shown     {"name": "Ada", "tier": 2, "credits": 100}    with this model's defaults, which count as no change
-    dumped    {"name": "Ada", "credits": 100}               the instance that the program has got
-    edited    {"name": "Ada", "credits": 99}                and the one that it returns
-    written   {"name": "Ada", "tier": 2, "credits": 99}
+Every write gets its JSON from `Model.stored`, which reads it back before it is sent (I2801).
 """
 
 import functools
-from collections import defaultdict, deque
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from datetime import date, time
+from enum import Enum
+from typing import Any, NamedTuple
+from uuid import UUID
 
 lazy import pydantic
+lazy import pydantic_core
 
-from ._changes import preview_of
+from ._edits import has_unknown_fields, with_defaults, with_edit, with_unknown
 from ._errors import Issue, ValidationError, bad_parameter
-from ._json import dumps, loads, pointer_of
+from ._instances import Difference, converted, corrected, differences, explanation_of, unserializable_in
+from ._json import Json, dumps, loads
+from ._paths import MISSING, Steps, overlap, part_at, pointer_of, with_part
 
 Migrate = Callable[[Any], Any]
 
 
 @functools.lru_cache(maxsize=256)
-def _adapter_of(model: Any) -> Any:
+def _cached_adapter(model: Any) -> Any:
     try:
         return pydantic.TypeAdapter(model)
     except ImportError:
@@ -33,15 +33,44 @@ def _adapter_of(model: Any) -> Any:
         raise bad_parameter(f"{model!r} is not a model that Pydantic can validate: {error.message}") from None
 
 
-def _checked_adapter(model: Any) -> Any:
+def adapter_of(model: Any) -> Any:
     if isinstance(model, dict | list | str) or hasattr(type(model), "model_fields"):
         raise bad_parameter(f"a model is a class, such as a Pydantic model, and not a {type(model).__name__}")
-    return _adapter_of(model)
+    return _cached_adapter(model)
 
 
-def schema_of(model: Any) -> Any:
-    """A JSON Schema is returned as it is."""
-    return model if model is None or isinstance(model, dict) else _checked_adapter(model).json_schema()
+def own_serializer_of(schema: Json) -> Json | None:
+    """The serializer that the program, and not Pydantic, has given to a part of a model's core schema."""
+    serializer = schema.get("serialization")
+    if not isinstance(serializer, dict) or "function" not in serializer:
+        return None
+    function = getattr(serializer["function"], "func", serializer["function"])
+    package = (getattr(function, "__module__", None) or "").partition(".")[0]
+    return None if package == "pydantic" else serializer
+
+
+class _Traits(NamedTuple):
+    has_usual_json: bool
+    """Whether dates, UUIDs and enums are stored as Pydantic does by default."""
+    has_usual_equality: bool
+    """Whether `==` compares all fields."""
+    needs_correction: bool
+    """Whether the model may have secrets or sets."""
+
+
+@functools.lru_cache(maxsize=256)
+def _traits_of(adapter: Any) -> _Traits:
+    # A model that names a later class, or has `defer_build`, gets its schema only now.
+    adapter.rebuild()
+    parts = list(_dicts_in(adapter.core_schema))
+    classes = [each.get("cls") for each in parts if each.get("type") in ("model", "dataclass")]
+    return _Traits(
+        not any(
+            own_serializer_of(each) or each.get("ser_json_temporal") in ("seconds", "milliseconds") for each in parts
+        ),
+        all(each.__eq__ in (pydantic.BaseModel.__eq__, pydantic.RootModel.__eq__) for each in classes),
+        any("serialization" in each or each.get("type") in ("set", "frozenset") for each in parts),
+    )
 
 
 class Plain:
@@ -68,23 +97,37 @@ class Plain:
         """The value of the model if all its fields have defaults."""
         return None
 
+    def indexed(self, bound: Any) -> Any:
+        """The bound of an index query in the form in which such a value is stored."""
+        return bound
+
+
+class Start(NamedTuple):
+    """The value that an edit starts from. `_edits.py` explains its forms."""
+
+    text: str
+    shown: Any
+    old: Any
+    """MISSING if the model refuses the stored value."""
+
+    def edited(self, new: Any) -> Any:
+        return with_unknown(new, self.shown) if self.old is MISSING else with_edit(self.shown, self.old, new)
+
 
 class Model(Plain):
     def __init__(self, model: Any, migrate: Migrate | None) -> None:
-        self._adapter = _checked_adapter(model)
+        self._adapter = adapter_of(model)
         self._migrate = migrate
+
+    @property
+    def _traits(self) -> _Traits:
+        return _traits_of(self._adapter)
 
     def read(self, text: str) -> Any:
         return self._load(text)[1]
 
     def write(self, value: Any, what: str = "the value") -> str:
-        try:
-            text: str = self._dump(self._adapter.validate_python(value))
-            # Pydantic trusts an instance, although its fields may have been assigned anything since.
-            self._adapter.validate_json(text)
-        except ValueError as error:
-            raise _refusal(what, error) from None
-        return text
+        return self.stored(self.validated(value, what), what)
 
     def accepts(self, stored: str) -> bool:
         try:
@@ -94,14 +137,14 @@ class Model(Plain):
         return True
 
     def shown(self, stored: str) -> str:
-        return self._views(stored)[0]
+        return self.start(stored).text
 
     def edit(self, stored: str | None, value: Any) -> tuple[str | None, str]:
-        edited = self.write(value)
         if stored is None:
-            return None, edited
-        shown, dumped = self._views(stored)
-        return shown, dumps(_with_edit(loads(shown), dumped, loads(edited)))
+            return None, self.write(value)
+        start = self.start(stored)
+        what = "the value" if start.old is not MISSING else "the value with the other fields of the invalid stored one"
+        return start.text, self.stored(self.validated(value, "the value"), what, start.edited)
 
     def defaults(self) -> str | None:
         try:
@@ -109,42 +152,130 @@ class Model(Plain):
         except ValidationError:
             return None
 
-    def check_patch(self, stored: str, content_type: str, body: bytes, may_be_repeated: bool) -> None:
-        """A node has no model, so it would store a result that this model could not read again."""
-        if (result := preview_of(stored, content_type, body)) is None:
-            return
+    def indexed(self, bound: Any) -> Any:
+        if isinstance(bound, list):
+            return [self.indexed(each) for each in bound]
+        if not isinstance(bound, UUID | Enum | date | time):
+            return bound
+        if not self._traits.has_usual_json and not isinstance(bound, str | int):
+            why = f"the model has serializers of its own, so a query cannot tell how it stores a {type(bound).__name__}"
+            raise bad_parameter(f"{why}: pass the value as it is stored")
+        return pydantic_core.to_jsonable_python(bound)
+
+    def hides_fields(self, stored: str) -> bool:
+        start = self.start(stored)
+        return has_unknown_fields(start.shown, start.old)
+
+    def start(self, stored: str) -> Start:
         try:
-            self._adapter.validate_json(result)
+            migrated, instance = self._load(stored)
+        except ValidationError:
+            with suppress(ValueError):
+                return Start(stored, loads(stored), MISSING)
+            return Start(stored, MISSING, MISSING)
+        before, old = loads(migrated), self.dump(instance, "the stored value")
+        shown = with_defaults(before, old)
+        return Start(stored if migrated is stored and shown == before else dumps(shown), shown, old)
+
+    def validated(self, value: Any, what: str, **options: Any) -> Any:
+        try:
+            instance = self._adapter.validate_python(value, **options)
         except ValueError as error:
-            refusal = _refusal("the result of the patch", error)
-            # `stored` may already have the change of an earlier call with the same idempotency key.
-            refusal.effect = "unknown" if may_be_repeated else "none"
-            raise refusal from None
+            raise _invalid(what, error) from None
+        try:
+            self._adapter.dump_json(instance, round_trip=True, warnings=False)
+        except ValueError:
+            with suppress(RecursionError):
+                return converted(instance)
+        return instance
 
-    def _dump(self, instance: Any) -> Any:
-        return self._adapter.dump_json(instance, by_alias=True, round_trip=True, warnings=False).decode()
+    def parsed(self, text: str, what: str) -> Any:
+        try:
+            return self._adapter.validate_json(text)
+        except ValueError as error:
+            raise _invalid(what, error) from None
 
-    def _views(self, stored: str) -> tuple[str, Any]:
-        migrated, instance = self._load(stored)
-        dumped = loads(self._dump(instance))
-        shown = _with_defaults(loads(migrated), dumped)
-        return stored if shown == loads(stored) else dumps(shown), dumped
+    def dump(self, instance: Any, what: str) -> Any:
+        """The JSON value of an instance, which may not read back equal."""
+        try:
+            text = self._adapter.dump_json(instance, by_alias=True, round_trip=True, warnings=False)
+            return corrected(loads(text), instance) if self._traits.needs_correction else loads(text)
+        except ValueError as error:
+            steps = None
+            with suppress(RecursionError):
+                steps = unserializable_in(instance)
+            problem = f"has no JSON form ({error}): convert it, or give its field a serializer"
+            raise refusal_of(what, [Issue(pointer_of(steps or ()), problem)]) from None
+
+    def stored(
+        self, instance: Any, what: str, place: Callable[[Any], Any] = lambda new: new, within: list[Steps] | None = None
+    ) -> str:
+        """The JSON from which a read returns `instance`, or what the model's validators make of it.
+
+        `place` turns the dumped instance into the value to store. If only the paths `within` come from the program,
+        only those are compared.
+        """
+        for is_tidied in (False, True):
+            value = place(self.dump(instance, what))
+            text = dumps(value)
+            read = self.parsed(text, what)
+            found = [
+                each
+                for each in self._differences(instance, read)
+                if within is None or any(overlap(each.steps, steps) for steps in within)
+            ]
+            if not found:
+                return text
+            if lost := found if is_tidied else self._lost(found, value, read):
+                break
+            instance = read
+        issues = [
+            Issue(pointer_of(each.steps), explanation_of(each, part_at(value, each.steps) is not MISSING))
+            for each in lost
+        ]
+        raise refusal_of(what, issues)
+
+    def _differences(self, instance: Any, read: Any) -> Iterable[Difference]:
+        """`==` is much faster than `differences`. The JSON tells True from 1, and a subclass from its base."""
+        dump = functools.partial(
+            self._adapter.dump_json, polymorphic_serialization=True, round_trip=True, warnings=False
+        )
+        with suppress(ArithmeticError, TypeError, ValueError):
+            if self._traits.has_usual_equality and instance == read and dump(instance) == dump(read):
+                return ()
+        return differences(instance, read)
+
+    def _lost(self, found: list[Difference], value: Any, read: Any) -> list[Difference]:
+        """The differences that are a loss on the way through JSON.
+
+        Pydantic trusts an instance, although its fields may have been assigned anything since, such as a string that
+        a validator would trim. That is no loss if the validators make the same of the assigned object as of its JSON.
+        """
+        if lost := [each for each in found if each.written.name is None or part_at(value, each.steps) is MISSING]:
+            return lost
+        for steps, (written, name), _ in found:
+            if steps and name is not None and name != steps[-1]:
+                value, steps = with_part(value, steps, MISSING), (*steps[:-1], name)
+            value = with_part(value, steps, written)
+        try:
+            tidied = self.validated(value, "the value", strict=False, by_alias=True, by_name=True)
+        except ValidationError:
+            return found
+        others = [each.steps for each in differences(tidied, read)]
+        return [each for each in found if any(overlap(each.steps, steps) for steps in others)]
 
     def _load(self, stored: str) -> tuple[str, Any]:
         """As in TypeScript, `migrate` gets only the values that the model refuses."""
         try:
-            return stored, self._adapter.validate_json(stored)
-        except ValueError as error:
+            return stored, self.parsed(stored, "the stored value")
+        except ValidationError:
             if self._migrate is None:
-                raise _refusal("the stored value", error) from None
+                raise
         try:
             migrated = dumps(self._migrate(loads(stored)), "the result of migrate")
         except Exception as error:
             raise ValidationError("bad-value", f"migrate has failed: {error!r}") from error
-        try:
-            return migrated, self._adapter.validate_json(migrated)
-        except ValueError as error:
-            raise _refusal("the result of migrate", error) from None
+        return migrated, self.parsed(migrated, "the result of migrate")
 
 
 def model_of(model: Any, migrate: Migrate | None) -> Plain:
@@ -153,73 +284,20 @@ def model_of(model: Any, migrate: Migrate | None) -> Plain:
     return Plain() if model is None else Model(model, migrate)
 
 
-def _refusal(what: str, error: ValueError) -> ValidationError:
-    found: Any = error.errors() if hasattr(error, "errors") else [{"loc": (), "msg": str(error)}]
-    issues = [Issue(pointer_of(each["loc"]), each["msg"]) for each in found]
+def refusal_of(what: str, issues: list[Issue]) -> ValidationError:
     said = "; ".join(f"{issue.path or 'the value'}: {issue.message}" for issue in issues[:3])
     refusal = ValidationError("bad-value", f"the model refuses {what}: {said}")
     refusal.issues = issues
     return refusal
 
 
-def _with_defaults(stored: Any, dumped: Any) -> Any:
-    if isinstance(stored, dict) and isinstance(dumped, dict):
-        return stored | {name: _with_defaults(stored.get(name, part), part) for name, part in dumped.items()}
-    # Pydantic dumps a set in any order, but only of values that have no fields.
-    if isinstance(stored, list) and isinstance(dumped, list) and len(stored) == len(dumped):
-        return [_with_defaults(*pair) for pair in zip(stored, dumped, strict=True)]
-    return stored
+def _invalid(what: str, error: ValueError) -> ValidationError:
+    found: Any = error.errors() if hasattr(error, "errors") else [{"loc": (), "msg": str(error)}]
+    return refusal_of(what, [Issue(pointer_of(each["loc"]), each["msg"]) for each in found])
 
 
-def _with_edit(shown: Any, old: Any, new: Any) -> Any:
-    """Makes the changes from `old` to `new` in `shown`."""
-    if isinstance(shown, dict) and isinstance(old, dict) and isinstance(new, dict):
-        kept = {name: part for name, part in shown.items() if name in new or name not in old}
-        return kept | {
-            name: _with_edit(shown[name], old[name], part) if name in old else part for name, part in new.items()
-        }
-    if isinstance(shown, list) and isinstance(old, list) and isinstance(new, list) and len(shown) == len(old):
-        if old != new and not any(isinstance(each, dict | list) for each in old):
-            return new
-        places = _places_in(old, new, may_guess=shown == old)
-        return [
-            part if at is None else _with_edit(shown[at], old[at], part) for at, part in zip(places, new, strict=True)
-        ]
-    return shown if old == new and isinstance(old, bool) == isinstance(new, bool) else new
-
-
-def _places_in(old: list[Any], new: list[Any], may_guess: bool) -> list[int | None]:
-    """For each new element, the index of the old one that it is an edit of. `may_guess`: a mistake loses no field."""
-
-    def name_of(element: Any) -> str:
-        return f"id {dumps(element['id'])}" if _has_id(element) else dumps(element)
-
-    unused: dict[str, deque[int]] = defaultdict(deque)
-    for at, element in enumerate(old):
-        unused[name_of(element)].append(at)
-    places = [unused[name].popleft() if unused[name] else None for name in map(name_of, new)]
-    gone = sorted(at for left in unused.values() for at in left if not _has_id(old[at]))
-    come = [at for at, place in enumerate(places) if place is None and not _has_id(new[at])]
-    if gone == come or len(gone) == len(come) == 1:
-        for at, place in zip(come, gone, strict=True):
-            places[at] = place
-    elif gone and come and not may_guess:
-        why = "this edit both changes and adds or removes elements of a list that has fields which the model lacks"
-        raise ValidationError(
-            "bad-value", f'{why}, so those could be lost: give the elements an "id", or edit in steps'
-        )
-    return places
-
-
-def _has_id(element: Any) -> bool:
-    return isinstance(element, dict) and element.get("id") is not None
-
-
-def has_unknown_fields(stored: Any, dumped: Any) -> bool:
-    if isinstance(stored, dict) and isinstance(dumped, dict):
-        return any(name not in dumped or has_unknown_fields(part, dumped[name]) for name, part in stored.items())
-    return (
-        isinstance(stored, list)
-        and isinstance(dumped, list)
-        and any(map(has_unknown_fields, stored, dumped, strict=False))
-    )
+def _dicts_in(schema: Any) -> Iterator[Json]:
+    if isinstance(schema, dict):
+        yield schema
+    if isinstance(schema, dict | list | tuple):
+        yield from (*_dicts_in(part) for part in (schema.values() if isinstance(schema, dict) else schema))

@@ -188,7 +188,8 @@ class Worker:
         if self._of.on_error is not None:
             await self._cluster.io.result(self._of.on_error(error, event))
         elif event is None:
-            self._cluster.warn(str(error))
+            # No change would tell a program that keeps a copy of the bucket to drop the keys that are gone.
+            raise KvorumError("subscription-restarted", f"{error.args[1]}: pass on_error, and clear any copy there")
         else:
             what = f"the handler of {self._of.name} has raised {type(error).__name__}, so its key comes again later"
             self._cluster.warn(f"{what}; on_error gets each failure, and `kvorum subscriptions` lists the keys")

@@ -69,7 +69,7 @@ class Transaction:
     ) -> None:
         """Writes at the commit. Without `ttl`, a key that this run has read keeps its expiry."""
         name = self._name_of(bucket, key)
-        known = self._writes.get(name) or self._reads.get(name) or {}
+        known = self._writes.get(name, self._reads.get(name, {}))
         fields = operation_value(*bucket._codec.encode(value, known if "value" in known else None))
         if expiry := expiry_fields(ttl, expires):
             fields |= expiry
@@ -86,7 +86,10 @@ class Transaction:
         if self._has_ended:
             raise bad_parameter("this run of the transaction has ended: use tx only inside its function")
         if not isinstance(bucket, ConsistentBucket):
-            raise bad_parameter(f"a transaction takes buckets of kv.consistent_bucket, not a {type(bucket).__name__}")
+            why = f"a transaction takes buckets of kv.consistent_bucket, not a {type(bucket).__name__}"
+            raise bad_parameter(
+                f"{why}: keep this data in such a bucket, or change it with update outside the transaction"
+            )
         if bucket._cluster is not self._cluster:
             raise bad_parameter(f"the bucket {bucket.name} was opened with another client than this transaction's")
         self._buckets[bucket.name] = bucket
