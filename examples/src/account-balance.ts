@@ -3,19 +3,19 @@
  * here, since each balance is complete in itself and a newer one replaces an older one.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { json, resolvers } from "@kvorum/client";
+import { resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Balance {
   readonly cents: number;
 }
 
-const options = { codec: json<Balance>(), resolve: resolvers.lww() };
+const options = { resolve: resolvers.lww() };
 
 await twoShops(async (here, there) => {
   const key = freshKey("account");
-  const east = here.bucket("balances", options);
-  const west = there.bucket("balances", options);
+  const east = here.bucket<Balance>("balances", options);
+  const west = there.bucket<Balance>("balances", options);
   await east.put(key, { cents: 10_000 });
   // Clocks of two machines differ a little, so wait until the second write is later by any of them.
   await pause(50);

@@ -1,5 +1,5 @@
 /** Two people edit a page. Its text is merged by lines and its tags as a set. Only the title, which both changed, is a question. */
-import { ConflictError, json, resolvers } from "@kvorum/client";
+import { ConflictError, resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Page {
@@ -9,15 +9,14 @@ interface Page {
 }
 
 const options = {
-  codec: json<Page>(),
   resolve: resolvers.threeWay(),
   merge: { "/tags": "set", "/body": "text" } as const,
 };
 
 await twoShops(async (here, there) => {
   const key = freshKey("page");
-  const ada = here.bucket("pages", options);
-  const bob = there.bucket("pages", options);
+  const ada = here.bucket<Page>("pages", options);
+  const bob = there.bucket<Page>("pages", options);
   await ada.put(key, { title: "Draft", tags: ["new"], body: "Hello\n\nThe end\n" });
 
   const adas = await ada.get(key);

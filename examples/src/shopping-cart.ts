@@ -2,7 +2,7 @@
  * A shopping cart that two devices change at the same time. All changes stay. In Dynamo (section 4.4) a removed item would come back; here each version
  * says what it changed, so it stays removed.
  */
-import { json, resolvers } from "@kvorum/client";
+import { resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Cart {
@@ -10,14 +10,14 @@ interface Cart {
   readonly lines: readonly { readonly sku: string; readonly qty: number }[];
 }
 
-const options = { codec: json<Cart>(), resolve: resolvers.threeWay() };
+const options = { resolve: resolvers.threeWay() };
 const line = (sku: string, qty = 1) => ({ sku, qty });
 const shown = (cart?: Cart) => cart?.lines.map(({ sku, qty }) => `${qty} ${sku}`).join(", ");
 
 await twoShops(async (here, there) => {
   const key = freshKey("alice");
-  const phone = here.bucket("carts", options);
-  const laptop = there.bucket("carts", options);
+  const phone = here.bucket<Cart>("carts", options);
+  const laptop = there.bucket<Cart>("carts", options);
   await phone.put(key, { lines: [line("book"), line("pen")] });
 
   // Both read the same cart. The phone removes the book and wants three pens, and the laptop adds a lamp.

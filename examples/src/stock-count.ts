@@ -2,7 +2,7 @@
  * A stock count for which the higher of two simultaneous counts wins. For a number that many programs increase and decrease, see likes.ts: there, no
  * step may be lost.
  */
-import { json, resolvers } from "@kvorum/client";
+import { resolvers } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
 interface Stock {
@@ -10,12 +10,12 @@ interface Stock {
   readonly countedBy: string;
 }
 
-const options = { codec: json<Stock>(), resolve: resolvers.max<Stock>(({ count }) => count) };
+const options = { resolve: resolvers.max<Stock>(({ count }) => count) };
 
 await twoShops(async (here, there) => {
   const key = freshKey("pens");
-  const front = here.bucket("stock", options);
-  const back = there.bucket("stock", options);
+  const front = here.bucket<Stock>("stock", options);
+  const back = there.bucket<Stock>("stock", options);
 
   // Writes without a context replace nothing, so both counts are kept.
   await front.put(key, { count: 11, countedBy: "front" });

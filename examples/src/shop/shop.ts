@@ -1,7 +1,7 @@
 /** The shop's data. Each kind is in the kind of bucket that suits it. */
 import { randomBytes, randomUUID, scrypt, timingSafeEqual } from "node:crypto";
 import { promisify } from "node:util";
-import { ConditionFailedError, json, type Kvorum } from "@kvorum/client";
+import { ConditionFailedError, type Kvorum } from "@kvorum/client";
 import { catalogue } from "./catalogue.js";
 
 /** Quantities by sku. */
@@ -41,11 +41,11 @@ export class Shop {
   readonly orders;
 
   private constructor(readonly kv: Kvorum) {
-    this.accounts = kv.consistentBucket("shop-accounts", { codec: json<Account>() });
-    this.stock = kv.consistentBucket("shop-stock", { codec: json<number>() });
+    this.accounts = kv.consistentBucket<Account>("shop-accounts");
+    this.stock = kv.consistentBucket<number>("shop-stock");
     // If two devices each add a pen, the cart has two more.
     this.carts = kv.documents<Cart>("shop-carts", { initial: {}, merge: { "/*": "sum" } });
-    this.orders = kv.consistentBucket("shop-orders", { codec: json<Order>(), ordered: true });
+    this.orders = kv.consistentBucket<Order>("shop-orders", { ordered: true });
   }
 
   static async open(kv: Kvorum): Promise<Shop> {

@@ -18,6 +18,20 @@ const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
 type Item = FindPage["items"][number];
 
 /**
+ * Refuses the arguments that other stores take for a query: no index, or the values to find in place of the options.
+ * @throws ValidationError
+ */
+export function checkQuery(call: "find" | "count", index: unknown, options: unknown): void {
+  const example = `${call}(${JSON.stringify(typeof index === "string" ? index : "byOwner")}, { equal: ["ada"] })`;
+  if (typeof index !== "string") {
+    const all = `${call === "find" ? "entries()" : "keys()"} lists the whole bucket`;
+    throw new ValidationError("bad-parameter", `${call}() takes the name of an index, as in ${example}; ${all}`);
+  }
+  if (typeof options !== "object" || options === null || Array.isArray(options))
+    throw new ValidationError("bad-parameter", `${call}() takes the values to find in an option, as in ${example}`);
+}
+
+/**
  * Lists the values that match the filter in `options`, by the secondary index `index`. If the index is local, so that
  * it covers the items of one key, `key` is that key. Otherwise it is undefined.
  */

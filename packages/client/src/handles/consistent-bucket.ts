@@ -6,7 +6,7 @@ import { withVersionCondition } from "../options/conditions.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
-import { findList, findOf } from "../calls/find.js";
+import { checkQuery, findList, findOf } from "../calls/find.js";
 import { tell } from "../calls/found.js";
 import { collectionOf, scopedTo } from "../calls/items.js";
 import { ownTypeOf } from "../options/kept.js";
@@ -288,6 +288,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     key: string | undefined,
     options: ConsistentFindOptions<bigint>,
   ): AsyncGenerator<Versioned<T> & Names & WithCursor, void> {
+    checkQuery("find", index, options);
     const each = await this.registers.listing("consistent find", options, key === undefined ? undefined : true);
     yield* findOf<Versioned<T>, Names>(this.registers.sourceFor(each), index, key, each);
   }
@@ -310,6 +311,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     options: ConsistentFindOptions<bigint>,
   ): Promise<number> {
     const isRange = index === undefined && key !== undefined;
+    if (!isRange) checkQuery("count", index, options);
     const each = await this.registers.listing(
       isRange ? "consistent range" : "consistent count",
       options,

@@ -9,7 +9,7 @@ import { putEach, runBatch } from "../kinds/plain/bulk-calls.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
-import { findList, findOf } from "../calls/find.js";
+import { checkQuery, findList, findOf } from "../calls/find.js";
 import { tell, type Written } from "../calls/found.js";
 import { collectionOf } from "../calls/items.js";
 import { copyOfOptions, taken } from "../options/known-options.js";
@@ -49,7 +49,6 @@ import {
 import { countOf, type CountOptions } from "../calls/count.js";
 import { subscribeTo, type ChangeHandler, type SubscribeOptions } from "../calls/subscribe.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
-import { ValidationError } from "../base/errors.js";
 import { copyOfKey, itemKeyOf, itemOf, shownKey, type ItemKey, type Key } from "../base/key.js";
 import type { Answers } from "../base/results/question.js";
 import { newReadName, readKinds } from "../base/results/read-names.js";
@@ -152,11 +151,6 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     options: InitialOptions<T | In> = NO_OPTIONS,
   ): Promise<Document<T>> {
     return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
-      if (typeof change !== "function")
-        throw new ValidationError(
-          "bad-parameter",
-          "update takes a function of the current value; to set fields, use patch",
-        );
       const requests = new DocumentRequests(steps, each, initialOf(steps.codec, each.initial as T));
       const changeAny = change as (current: T | undefined) => T | Promise<T>;
       return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, changeAny, each, deadline));
@@ -391,6 +385,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    */
   async #count(index: string | undefined, key: string | undefined, options: FindOptions<bigint>): Promise<number> {
     const isRange = index === undefined && key !== undefined;
+    if (!isRange) checkQuery("count", index, options);
     options = copyOfOptions(isRange ? "count" : "documents.count", options);
     checkOptions(taken(isRange ? "count" : "documents.count", options));
     const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
@@ -413,6 +408,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     key: string | undefined,
     options: FindOptions<bigint>,
   ): AsyncGenerator<Document<T> & Names & WithCursor, void> {
+    checkQuery("find", index, options);
     options = copyOfOptions("documents.find", options);
     checkOptions(taken("documents.find", options));
     const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;

@@ -189,15 +189,15 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Opens an eventually consistent bucket, without sending a request. The codec or the schema determines the type of
-   * values. If the bucket or the client has a resolver, a function that merges siblings, reads return one value.
+   * Opens an eventually consistent bucket, without sending a request. Values are JSON unless the options name a
+   * codec. If the bucket or the client has a resolver, a function that merges siblings, reads return one value.
    * Otherwise they return the siblings.
    */
   bucket<T, In = never>(
     name: string,
     options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
   ): Bucket<T, Resolved<T>, In>;
-  // The overloads of `bucket` that take a schema must come after the first overload that takes a codec. In a call with
+  // The overloads of `bucket` without a codec must come after the first overload that takes a codec. In a call with
   // `codec: json()`, TypeScript infers the type argument of `json()` only once, from the first overload that it tries,
   // so that overload must have a codec to infer it from.
   bucket<T, In = unknown>(
@@ -206,10 +206,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   ): Bucket<T, Resolved<T>, InputOf<In, T>>;
   bucket<T, In = unknown>(
     name: string,
-    options: SchemaBucketOptions<T, In>,
+    options?: SchemaBucketOptions<T, In>,
   ): Bucket<T, Default<T, Resolving>, InputOf<In, T>>;
   bucket<T, In = never>(name: string, options: BucketOptions<T, In>): Bucket<T, Default<T, Resolving>, In>;
-  bucket<T>(name: string, options: BucketOptions<T> | SchemaBucketOptions<T>): Bucket<T, never> {
+  bucket<T>(name: string, options: BucketOptions<T> | SchemaBucketOptions<T> = {}): Bucket<T, never> {
     const complete = this.#complete("bucket", options, bucketCodec(name, options));
     const transport = this.#transportFor(name, complete, false);
     const resolve = options.resolve ?? this.#defaults.resolve;
@@ -226,14 +226,14 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     name: string,
     options: ConsistentBucketOptions<T, In, Index>,
   ): ConsistentBucket<T, In, Index>;
-  /** Opens a strongly consistent bucket of JSON values, with a schema in place of the codec. */
+  /** Opens a strongly consistent bucket of JSON values, which may have a schema. */
   consistentBucket<T, In = unknown, Index extends string = string>(
     name: string,
-    options: ConsistentSchemaOptions<T, In, Index>,
+    options?: ConsistentSchemaOptions<T, In, Index>,
   ): ConsistentBucket<T, InputOf<In, T>, Index>;
   consistentBucket<T>(
     name: string,
-    options: ConsistentBucketOptions<T> | ConsistentSchemaOptions<T>,
+    options: ConsistentBucketOptions<T> | ConsistentSchemaOptions<T> = {},
   ): ConsistentBucket<T> {
     const { codec, ttl, ordered, indexes, timeout, hedge } = this.#complete(
       "consistentBucket",

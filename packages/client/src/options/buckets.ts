@@ -1,6 +1,5 @@
 /** The options of a bucket's calls, and their defaults for a bucket or a whole client. */
 import type { IndexFilter, QuorumArg } from "@kvorum/core/client";
-import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { JsonOptions } from "../values/codecs/options.js";
 import type { Codec } from "../values/codecs/codec.js";
 import type { Unreadable } from "../base/errors.js";
@@ -171,9 +170,8 @@ export interface BucketOptions<T, In = never> extends BucketDefaults, BucketMode
   readonly resolve?: Resolver<NoInfer<T>> | undefined;
 }
 
-/** The options of a bucket of JSON values, with a schema in place of the codec. */
+/** The options of a bucket without a codec. Its values are JSON, and may have a schema. */
 export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions<T>, "codec">, JsonOptions<T, In> {
-  readonly schema: StandardSchemaV1<In, T>;
   readonly codec?: undefined;
 }
 

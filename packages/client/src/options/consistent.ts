@@ -45,7 +45,7 @@ export interface ConsistentBucketOptions<T, In = never, Index extends string = s
     Omit<BucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
     Pick<BucketModel<Index>, "indexes"> {}
 
-/** The options of `kv.consistentBucket` for JSON values, with a schema in place of the codec. */
+/** The options of `kv.consistentBucket` without a codec. The values are JSON, and may have a schema. */
 export interface ConsistentSchemaOptions<T, In = unknown, Index extends string = string>
   extends
     Omit<SchemaBucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,

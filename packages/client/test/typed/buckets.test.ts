@@ -209,6 +209,6 @@ describe("a resolver", () => {
     const kv = await fake();
     const notAFunction = { codec: text(), resolve: resolvers.lww as unknown as ReturnType<typeof resolvers.lww> };
     expect(() => kv.bucket("b", { ...notAFunction, resolve: "lww" as never })).toThrow(/resolvers\.lww\(\)/);
-    expect(() => kv.bucket("b", {} as never)).toThrow(/codec/);
+    expect(() => kv.bucket("b", { codec: {} as never })).toThrow(/codec/);
   });
 });

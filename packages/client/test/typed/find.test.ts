@@ -112,7 +112,7 @@ test("I1007: a search that cannot be answered as it was meant is refused", async
   const [entry] = await collect(documents.entries());
   const [result] = await collect(documents.find("byN"));
   const refused: readonly (readonly [AsyncIterable<unknown>, RegExp])[] = [
-    [documents.find({ equal: [1] } as never), /an index's name/],
+    [documents.find({ equal: [1] } as never), /the name of an index/],
     [documents.find("byN", { equal: [undefined as never] }), /equal\[0\] .* not undefined/],
     [documents.find("byN", { equal: 1 as never }), /equal is a list/],
     [documents.find("byN", { end: new Date() as never }), /end .* not an object/],

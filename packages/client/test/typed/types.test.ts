@@ -150,8 +150,10 @@ test("options have types", () => {
     void carts.get("k", { r: "most" });
     // @ts-expect-error a read has no context
     void carts.get("k", { context: "x" });
-    // @ts-expect-error a bucket needs a codec
-    kv.bucket("carts", {});
+    expectTypeOf(kv.bucket<Cart>("carts", { resolve: resolvers.lww() })).toEqualTypeOf<typeof carts>();
+    expectTypeOf(kv.bucket<Cart>("carts")).toEqualTypeOf(kv.bucket("carts", { codec: json<Cart>() }));
+    expectTypeOf(kv.consistentBucket<Cart>("c")).toEqualTypeOf(kv.consistentBucket("c", { codec: json<Cart>() }));
+    expectTypeOf(kv.consistentBucket("c", { ttl: 5 })).toEqualTypeOf(kv.consistentBucket<unknown>("c"));
     const mine: Codec<number> = { contentType: "x/y", encode: () => new Uint8Array(), decode: () => 1 };
     const resolver: Resolver<number> = (siblings) => siblings.length;
     expectTypeOf(kv.bucket("n", { codec: mine, resolve: resolver })).toEqualTypeOf<Bucket<number>>();

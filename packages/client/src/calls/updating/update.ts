@@ -5,7 +5,7 @@ import type { UpdateOptions } from "../../options/buckets.js";
 import { accepted, isThenable } from "../values.js";
 import type { Source } from "../../values/codecs/edits/source.js";
 import { mayReadOtherwise } from "../../values/codecs/merge-aids.js";
-import { KvorumError, noValueError, type Wait } from "../../base/errors.js";
+import { KvorumError, noValueError, ValidationError, type Wait } from "../../base/errors.js";
 import type { Key } from "../../base/key.js";
 import { after } from "../../base/waits/after.js";
 import { inTime, type Deadline } from "../../base/waits/deadline.js";
@@ -57,6 +57,11 @@ export class Update<T, Result = unknown> {
     readonly options: Pick<UpdateOptions<T>, "ttl" | "explain" | "ifExists">,
     readonly deadline: Deadline,
   ) {
+    if (typeof change !== "function")
+      throw new ValidationError(
+        "bad-parameter",
+        "update takes a function of the current value; to set fields, use patch",
+      );
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;

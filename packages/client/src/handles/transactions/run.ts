@@ -300,11 +300,9 @@ export class Run implements Transaction {
 
   #name<T>(place: Place<T>, key: Key): { registers: Registers<T>; names: Names } {
     const registers = (place as Partial<ConsistentBucket<T>> | undefined)?.registers;
-    if (registers?.transport.closed !== this.#options.closed)
-      throw new ValidationError(
-        "bad-parameter",
-        "a transaction accepts only buckets from the same client's consistentBucket()",
-      );
+    if (registers === undefined) throw new ValidationError("bad-parameter", notConsistent(place));
+    if (registers.transport.closed !== this.#options.closed)
+      refuse(`the bucket ${registers.name} was opened by another client: a transaction takes only its own client's`);
     if (this.#hasEnded) refuse(ENDED);
     this.#isUsedLate = this.#hasReturned;
     const item = "key" in place ? itemOf(place.key, key as string) : itemKeyOf(key);
@@ -376,6 +374,16 @@ function coded<T>(names: Names, code: () => T | Promise<T>): T | Promise<T> {
   } catch (error) {
     return locate(error);
   }
+}
+
+/** The message for a first argument of `tx.get`, `tx.put` or `tx.delete` that is no strongly consistent bucket. */
+function notConsistent(place: unknown): string {
+  if (typeof place !== "object" || place === null || !("get" in place))
+    return "a transaction takes what kv.consistentBucket() returns, and then the key, as in tx.get(stock, key)";
+  return (
+    "kv.documents() and kv.bucket() are eventually consistent, and have no transactions: keep this data in a " +
+    "kv.consistentBucket(), or change one key with update"
+  );
 }
 
 function checkOf(found: Found): Operation {

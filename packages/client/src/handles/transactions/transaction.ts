@@ -15,7 +15,11 @@ export interface Transaction {
    * plus the transaction's own writes. Reads that begin together, as in `Promise.all`, share one request.
    */
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
-  get<T>(collection: ConsistentItems<T>, sort: string): Promise<T | undefined>;
+  // `T` is inferred from `get` alone, because the collection's `put` would suggest a schema's input type.
+  get<T>(
+    collection: Pick<ConsistentItems<T>, "get"> & NoInfer<ConsistentItems<T>>,
+    sort: string,
+  ): Promise<T | undefined>;
   /**
    * Writes the value when the transaction commits. Without `ttl` and `expires`, a value that the function has already
    * read or written passes its expiry on to the new one, as in `update`. Any other key, including one that the function

@@ -130,9 +130,11 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
   if (codecOfPatch.writes?.(ownTypeOf(codec)) !== true && codec.writes?.(JSON_TYPE) !== true) {
     throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);
   }
+  if (typeof patch === "function")
+    throw new ValidationError("bad-parameter", "patch takes the fields to set; to run a function, use update");
   const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
-  if (isMergePatch) return { bytes, type: MERGE_PATCH_TYPE, isExplicit: true };
-  return { bytes, type: patchTypeFor(strictText.decode(bytes)), isExplicit: false };
+  const type = isMergePatch ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes));
+  return { bytes, type, isExplicit: isMergePatch };
 }
 
 /**

@@ -30,19 +30,23 @@ export function documentCodec<T>(options: JsonOptions<T>): Codec<T> {
 
 /**
  * The codec for the options of `kv.bucket` and `kv.consistentBucket`.
- * @throws ValidationError if the options have neither a codec nor a valid schema, or have a codec together with
- * `schema`, `bigint` or `migrate`, which the codec would ignore.
+ * It is JSON unless they name another.
+ * @throws ValidationError if the options have an invalid codec or schema, or have a codec together with `schema`,
+ * `bigint` or `migrate`, which the codec would ignore.
  */
 export function bucketCodec<T>(
   bucket: string,
   options: JsonOptions<T> & { readonly codec?: Codec<T> | undefined },
 ): Codec<T> {
-  const { codec, schema, bigint, migrate } = options ?? {};
-  if (codec === undefined && schema !== undefined) return jsonCodecOf(options);
+  if (typeof options !== "object" || options === null || isSchema(options) || "decode" in options)
+    throw new ValidationError("bad-parameter", `the bucket ${bucket} takes options, such as { schema } or { codec }`);
+  const { codec, schema, bigint, migrate } = options;
+  if (codec === undefined) return jsonCodecOf(options);
+  if (isSchema(codec)) throw new ValidationError("bad-parameter", "codec is a schema: pass it as { schema }");
   if (typeof codec?.encode !== "function")
     throw new ValidationError(
       "bad-parameter",
-      `the bucket ${bucket} needs a codec, such as { codec: json() }, or a { schema }`,
+      `the codec of the bucket ${bucket} is none: pass one such as text() or bytes(), or leave it out for JSON`,
     );
   refuseUnlisted(
     "a bucket with a codec",
@@ -59,6 +63,11 @@ function jsonCodecOf<T>({ schema, bigint, migrate }: JsonOptions<T>): Codec<T> {
     throw new ValidationError(
       "bad-parameter",
       "schema must be a Standard Schema, such as one from zod, valibot or arktype",
+    );
+  if (schema === undefined && migrate !== undefined)
+    throw new ValidationError(
+      "bad-parameter",
+      "migrate runs only on values that a schema rejects: pass { schema } too",
     );
   const codec = schema === undefined ? json<T>({ bigint }) : json(schema, { bigint, migrate });
   if (bigint === true || migrate !== undefined) return codec;

@@ -70,7 +70,8 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
 /**
  * Guesses the format of a patch that came without a content type. It is a Kvorum patch if one of the members `set`,
  * `increment`, `add` and `remove` holds an object, and otherwise a JSON Merge Patch. `set` is also a common field name,
- * so it counts only if its first key is a path that begins with "/".
+ * so it counts only if its first key is a path that begins with "/". An operator of another store, such as `$inc`, counts
+ * too, so that the patch is refused instead of storing a field of that name.
  */
 export function patchTypeFor(text: string): PatchType {
   const parsed = parseJson(text);
@@ -79,7 +80,8 @@ export function patchTypeFor(text: string): PatchType {
     const paths = memberOf(patch, verb);
     return isJsonObject(paths) && (verb !== "set" || Object.keys(paths)[0]?.startsWith("/") === true);
   };
-  return VERBS.some(isOperation) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
+  const isForeign = (name: string): boolean => FOREIGN_VERB.test(name) && isJsonObject(patch[name]);
+  return VERBS.some(isOperation) || Object.keys(patch).some(isForeign) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
 }
 
 /**
@@ -190,15 +192,18 @@ function mergePatched(target: Json | undefined, patch: Json): Json {
  * element, the element ends up in the set. That matches the merge, in which an addition wins.
  */
 const VERBS = ["set", "increment", "remove", "add"] as const;
+const FOREIGN_VERB = /^(\$(set|unset|inc|push|pull|addToSet)|decrement)$/;
 
 function operationsOf(patch: Json): Operation[] {
   const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
   if (!isJsonObject(patch)) throw new Refusal(`the patch must be an object such as ${example}`);
   const unknown = Object.keys(patch).find((name) => name !== "initial" && !VERBS.some((verb) => verb === name));
   if (unknown !== undefined) {
-    throw new Refusal(
-      `the patch has ${JSON.stringify(unknown)}, but only "increment", "add", "remove" and "set" are known`,
-    );
+    const name = JSON.stringify(unknown);
+    const known = `the operations are "set", "increment", "add" and "remove", as in ${example}`;
+    if (FOREIGN_VERB.test(unknown)) throw new Refusal(`the patch has ${name}, but ${known}`);
+    const set = `"set":{${JSON.stringify(pointerOf([unknown]))}:…}`;
+    throw new Refusal(`the patch has ${name}, which is no operation: to set that field, write ${set}; ${known}`);
   }
   return VERBS.flatMap((verb) => {
     const { [verb]: paths = {} } = patch;
@@ -210,7 +215,10 @@ function operationsOf(patch: Json): Operation[] {
 function operationOf(verb: Operation["verb"], path: string, argument: Json): Operation {
   const names = namesOfPointer(path);
   const where = `"${verb}" at ${JSON.stringify(path)}`;
-  if (names === undefined) throw new Refusal(`${where}: a path is a JSON Pointer, such as "/stock"`);
+  if (names === undefined) {
+    const meant = pointerOf(path.split(/[./]/).filter(Boolean));
+    throw new Refusal(`${where}: a path is a JSON Pointer, such as ${JSON.stringify(meant)}`);
+  }
   if (names.includes("*")) throw new Refusal(`${where}: a patch names one path, and "*" matches many`);
   if (names.length + depthOf(argument) > sharedLimits.jsonDepthMax) {
     throw new Refusal(`${where} would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);
