@@ -2,10 +2,9 @@
  * Converts between the values that an editor shows and the JSON that is stored. With a schema, the two can differ by
  * migrations, defaults and normalized input.
  */
-import { ALL_BELOW } from "../values/codecs/edits/defaults.js";
 import { withInput } from "../values/codecs/edits/input.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
-import type { Source } from "../values/codecs/edits/source.js";
+import { everyPath, type Source } from "../values/codecs/edits/source.js";
 import { JSON_TYPE } from "../values/codecs/json-codec.js";
 import { schemaOf } from "../values/codecs/merge-aids.js";
 import { readWith } from "../values/codecs/rounded.js";
@@ -15,13 +14,6 @@ import type { DocumentSteps } from "../kinds/documents/steps.js";
 interface Branch {
   readonly context: string;
 }
-
-/**
- * A `pointers` function that selects every path of a value. Encoding an edited value writes the schema's defaults only
- * at the selected paths, normally those that merge rules and indexes name. With all defaults written, none of them
- * looks like a change when two encoded values are compared.
- */
-const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
 export class EditorValues<T> {
   /**

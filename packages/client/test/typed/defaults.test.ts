@@ -1,7 +1,7 @@
 /** I1190, I1191, I1523: a write's result is what the next read shows, also with defaults that vary, and in what a patch creates. */
 // oxlint-disable typescript/no-explicit-any -- each case has a shape of its own
 import { randomUUID } from "node:crypto";
-import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { json, resolvers } from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 import * as v from "valibot";
@@ -52,6 +52,7 @@ describe.each(ALL)("a default that varies, in %s", (kind) => {
         at: z.number().default(() => Date.now()),
         day: z.string().default(() => new Date().toISOString().slice(0, 10)),
         since: z.coerce.date().default(() => new Date()),
+        created: z.date().default(() => new Date()),
         seldom: z.boolean().default(() => ++coin % 8 === 0),
         theme: z.string().default("light"),
       }),
@@ -211,37 +212,4 @@ describe.each(ALL)("a patch in %s", (kind) => {
       expect(await kinds[kind]().get(key)).toBeUndefined();
     });
   });
-});
-
-describe.each([
-  ["Zod", z.object({ events: z.array(z.object({ at: z.date() })) })],
-  ["Valibot", v.object({ events: v.array(v.object({ at: v.date() })) })],
-])("a schema in %s that wants a Date", (_, schema) => {
-  test.each(ALL)("gets an error that names the cause and the remedy, in %s", async (kind) => {
-    const events = kinds[kind](schema);
-    const key = `k${count++}`;
-    const value = { events: [{ at: new Date(0) }] };
-    await events.put(key, { events: [] });
-    for (const write of [events.put(key, value), events.update(key, () => value), events.patch(key, value)].map(
-      rejection,
-    )) {
-      const message = expect.stringMatching(/JSON has no dates, so events\.0\.at is stored as text: .*z\.coerce\.date/);
-      expect(await write).toMatchObject({ code: "bad-value", effect: "none", message });
-    }
-  });
-});
-
-test("a schema that refuses a time for another reason says nothing of dates", async () => {
-  const days = kinds.documents(z.object({ day: z.iso.date() }));
-  expect(String(await rejection(days.patch("day", { day: new Date(0) })))).not.toContain("JSON has no dates");
-});
-
-test("a default that is a Date, and so cannot be stored, gets one warning", async () => {
-  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warned.mockRestore());
-  const users = kinds.documents(named({ since: z.date().default(() => new Date()) }));
-  for (const key of ["a", "b"]) await users.put(key, { name: "Ada" });
-  expect(warned.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringContaining("the default of since is not stored"),
-  ]);
 });

@@ -277,8 +277,8 @@ describe("a refusal writes nothing", () => {
   });
 
   test("in a put that no read would accept", async () => {
-    const { old, key } = await holding("bucket", z.object({ at: z.date(), text: z.string().optional() }));
-    expect(await rejection(old.put(key, { at: new Date(0) }))).toMatchObject(REFUSED);
+    const { old, key } = await holding("bucket", z.object({ at: z.instanceof(URL) }));
+    expect(await rejection(old.put(key, { at: new URL("https://example.com") }))).toMatchObject(REFUSED);
     expect(await rejection(kinds.bucket("bucket", todo).put(key, { text: new Date(0) }))).toMatchObject(REFUSED);
   });
 

@@ -2,24 +2,25 @@
 import { applyAnswers, parseJson, printJson, valueAt } from "@kvorum/core/client";
 import type { Json } from "@kvorum/core/client";
 import { utf8 } from "#platform";
-import { accepted } from "../../calls/values.js";
+import { accepted, refusing } from "../../calls/values.js";
 import type { Codec } from "../../values/codecs/codec.js";
 import { Part, Rebuilt } from "../../values/codecs/edits/rebuild.js";
 import { run, tried } from "../../values/codecs/edits/steps.js";
-import { same } from "../../values/codecs/edits/trees.js";
+import { isList, same, valueAt as valueAtPath, type Path } from "../../values/codecs/edits/trees.js";
 import { schemaOf } from "../../values/codecs/merge-aids.js";
 import { strictText } from "../../values/codecs/utf8.js";
 import type { ReadResult } from "../../base/results/read-result.js";
 import type { Deadline } from "../../base/waits/deadline.js";
 import { shownBy, type View } from "./view.js";
 
+type Answer = Parameters<typeof applyAnswers>[1][number];
 export type Answered = readonly (readonly [path: string, value: unknown])[];
 
 /**
  * Converts the values that the program has passed to `decide` to resolve conflicts (`answers`) from the form that the
  * schema shows into the form that is stored. A value that equals one of the conflicting values has the stored form
  * already, because those are shown without the schema. A new value is treated as an edit of what the document showed at
- * its path, so that the stored fields which the schema hides are kept. Two kinds of answers are passed on unchanged:
+ * its path, and is stored as a patch would store it. Two kinds of answers are passed on unchanged:
  * `undefined`, which removes the path, and one for a conflict over the order of a list's elements.
  */
 export async function storedAnswers<T>(
@@ -28,16 +29,39 @@ export async function storedAnswers<T>(
   view: View,
   answers: Answered,
 ): Promise<Answered> {
-  const root = await run(tried(() => schemaOf(codec)?.partOf(view.bytes)));
+  const schema = schemaOf(codec);
+  const root = await run(tried(() => schema?.partOf(view.bytes)));
+  if (schema === undefined || root === undefined) return answers;
   const places = new Map(shownBy(read)?.questions.map((each) => [each.path, each]));
   const candidates = new Map(view.questions.map((each) => [each.path, each.candidates]));
-  return answers.map(([path, value]) => {
+  const all = answers.map(([path, value]) => {
     const { steps = [], order } = places.get(path) ?? {};
-    const isOwn = value !== undefined && candidates.get(path)?.every((each) => !same(each.value, value)) === true;
-    if (root === undefined || order !== undefined || !isOwn) return [path, value];
+    const isNew = value !== undefined && candidates.get(path)?.every((each) => !same(each.value, value)) === true;
+    const answer = { path, steps, ...(order && { order }), value: value as Json, isOwn: false };
+    if (order !== undefined || !isNew) return answer;
     const part = new Part(valueAt(root.stored as Json, steps), valueAt(root.shown as Json, steps));
-    return [path, new Rebuilt({ roots: [part], isUnmerged: false, rootOf: () => undefined }, value).value];
+    const rebuilt = new Rebuilt({ roots: [part], isUnmerged: false, rootOf: () => undefined }, value);
+    return { ...answer, value: rebuilt.value as Json, isOwn: !same(rebuilt.value, part.stored) };
   });
+  const asked = all.filter(({ path }) => candidates.has(path));
+  const input = applyAnswers(root.stored as Json, asked);
+  const own = new Map(asked.filter(({ isOwn }) => isOwn).map((each) => [each, indexedPath(input, each.steps)]));
+  const paths = [...own.values()].filter((at) => !at.includes(-1));
+  const result = paths.length === 0 ? undefined : await refusing(() => schema.assigned({ old: root, input, paths }));
+  return all.map((each) => {
+    const at = own.get(each);
+    return [each.path, at !== undefined && paths.includes(at) ? valueAtPath(result?.stored, at) : each.value];
+  });
+}
+
+/** Converts the steps of a conflict's path, which name a list's elements by their IDs, to names and indexes. */
+function indexedPath(whole: Json | undefined, [step, ...rest]: Answer["steps"]): Path {
+  if (step === undefined) return [];
+  const part = valueAt(whole, [step]);
+  return [
+    typeof step === "string" ? step : isList(whole) ? whole.indexOf(part as Json) : -1,
+    ...indexedPath(part, rest),
+  ];
 }
 
 /**

@@ -20,10 +20,11 @@ import {
 } from "@kvorum/core/client";
 import { base64url, sha256, utf8 } from "#platform";
 import type { Pointer } from "../../values/codecs/edits/defaults.js";
-import { patchStoringNull, type ParsedPatch, type Patchable } from "../../values/codecs/edits/patch-start.js";
+import { patchStoringNull, type Patched } from "../../values/codecs/edits/patch-result.js";
+import type { ParsedPatch } from "../../values/codecs/edits/patch-start.js";
 import type { Path } from "../../values/codecs/edits/trees.js";
 import { JSON_TYPE } from "../../values/codecs/json-codec.js";
-import { schemaOf } from "../../values/codecs/merge-aids.js";
+import { schemaOf, type Patchable } from "../../values/codecs/merge-aids.js";
 import { SchemaIssues } from "../../values/codecs/schema-issues.js";
 import { errorOf, ValidationError } from "../../base/errors.js";
 import { clusterKeyOf, type Key } from "../../base/key.js";
@@ -46,6 +47,8 @@ export interface PatchBody {
    * removes a field, so error messages need not explain that.
    */
   readonly isExplicit: boolean;
+  /** A copy of the program's patch, if the bucket has a schema and the patch has values that JSON converts. */
+  readonly given?: unknown;
 }
 
 interface SentPatch {
@@ -65,14 +68,14 @@ const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_
 /**
  * Remembers recent patches with an idempotency key that have passed the schema's validation. If the program repeats
  * such a call, the patch must not be validated again, because the stored value may already contain its result. Each
- * entry is the patch to send if the schema has added defaults to it, and otherwise `true`.
+ * entry is the patch to send if the schema has changed it, and otherwise `true`.
  */
 const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
 
 /**
  * Applies a patch to the value that was read (`old`), and has the schema validate the result, before the patch is sent
  * to an owner. If the schema migrates `old` or adds defaults to it, that value is stored first (`storeStart`). Returns
- * the patch's bytes to send, to which the schema may have added defaults. The check is not atomic with the patch, so
+ * the patch's bytes to send, with the values as the schema stores them. The check is not atomic with the patch, so
  * another write can come in between. If the patch cannot be applied at all, it is returned unchanged, and the cluster
  * reports the error.
  */
@@ -88,10 +91,9 @@ export async function preparePatch<T>(
   const known = call && passed.get(call);
   if (known) return known === true ? patch.bytes : known;
   const start = await patchStart(place, patch, old, deadline);
-  const sent = { ...patch, bytes: start?.patch ?? patch.bytes };
-  const result = applied(sent, startOr(start, old));
+  const result = await checked(place, patch, start, old, deadline);
   if (!result.ok) return patch.bytes;
-  await checked(place, patch, start, result.value, deadline);
+  const sent = { ...patch, bytes: await refusing(() => result.value.asPatch()) };
   if (start !== undefined && start.bytes !== (old ?? NO_FIELDS).bytes)
     await storeStart(await readableStart(place, sent, start, deadline));
   if (call) passed.set(call, sent.bytes === patch.bytes || sent.bytes);
@@ -152,12 +154,13 @@ export function patchAsUpdate<T, Result>(
   const { name, transport, codec, options: defaults } = place;
   let bytes: Uint8Array;
   const change = (old: unknown): unknown =>
-    after(patchStart(place, patch, old as Held | undefined, deadline), (start) => {
-      const result = applied({ ...patch, bytes: start?.patch ?? patch.bytes }, startOr(start, old as Held | undefined));
-      if (!result.ok) throw errorOf(result.failure);
-      ({ bytes } = result.value);
-      return checked(place, patch, start, result.value, deadline);
-    });
+    after(patchStart(place, patch, old as Held | undefined, deadline), (start) =>
+      after(checked(place, patch, start, old as Held | undefined, deadline), (result) => {
+        if (!result.ok) throw errorOf(result.failure);
+        ({ bytes } = result.value);
+        return result.value.shown;
+      }),
+    );
   const target: Target<unknown> = {
     name,
     transport,
@@ -190,7 +193,10 @@ export function patchStart<T>(
   deadline: Deadline,
 ): Start | undefined | Promise<Start | undefined> {
   const { bytes, contentType } = old ?? NO_FIELDS;
-  const given = schemaOf(place.codec)?.patchable(bytes, partsOf(patch), pointersOf(place, deadline));
+  const schema = schemaOf(place.codec);
+  if (schema === undefined) return undefined;
+  const parsed = partsOf(patch);
+  const given = refusing(() => schema.patchable(bytes, parsed, pointersOf(place, deadline)));
   return after(inTime(given, deadline), (start) => start && { ...start, contentType });
 }
 
@@ -206,20 +212,33 @@ export function startOr(start: Start | undefined, old: Typed | undefined): Typed
     : { bytes: start.bytes, contentType: start.contentType };
 }
 
+/**
+ * Applies the patch to `start`, or without that to `old`, and has the schema check the result. It fails if the patch
+ * does not fit the value.
+ * @throws ValidationError if the schema refuses the result.
+ */
 function checked<T>(
   place: Place<T>,
   patch: PatchBody,
   start: Start | undefined,
-  result: Typed,
+  old: Typed | undefined,
   deadline: Deadline,
-): T | Promise<T> {
+): Outcome<Patched> | Promise<Outcome<Patched>> {
   const refuse = (cause: unknown): never => refuseValue(cause, adviceOnNull(patch, cause));
-  return after(accepted(place.codec, result, deadline, refuse), (shown) =>
-    after(
-      refusing(() => start?.check(result.bytes, shown)),
-      () => shown,
-    ),
-  );
+  if (start === undefined) {
+    const result = applied(patch, old);
+    if (!result.ok) return result;
+    return after(accepted(place.codec, result.value, deadline, refuse), (shown) => ({
+      ok: true,
+      value: { bytes: result.value.bytes, shown, asPatch: () => patch.bytes },
+    }));
+  }
+  try {
+    const result = start.apply();
+    return result instanceof Promise ? deadline.within("codec", result.catch(refuse)) : result;
+  } catch (error) {
+    return refuse(error);
+  }
 }
 
 /**
@@ -234,13 +253,17 @@ function adviceOnNull(patch: PatchBody, cause: unknown): string {
 }
 
 function partsOf(patch: PatchBody): ParsedPatch {
-  const { type, bytes, isExplicit } = patch;
+  const { type, bytes, isExplicit, given } = patch;
   const assigned: [Pointer, Path][] = [];
   const counted: Pointer[] = [];
+  const sets: [Pointer, Path][] = [];
+  const objects: Pointer[] = [];
   const nulls: Pointer[] = [];
   const visit = (part: Json | undefined, names: Pointer): void => {
-    if (isJsonObject(part)) for (const name of Object.keys(part)) visit(part[name], [...names, name]);
-    else if (part !== null) assigned.push([names, names]);
+    if (isJsonObject(part)) {
+      objects.push(names);
+      for (const name of Object.keys(part)) visit(part[name], [...names, name]);
+    } else if (part !== null) assigned.push([names, names]);
     else if (!isExplicit) nulls.push(names);
   };
   const parsed = parsePatch(type, textOf(bytes));
@@ -255,12 +278,14 @@ function partsOf(patch: PatchBody): ParsedPatch {
     : []) {
     if (verb === "set") assigned.push([names, [verb, path]]);
     else counted.push(names);
+    if (verb === "add" || verb === "remove") sets.push([names, [verb, path]]);
   }
-  const apply = (body: Uint8Array, value: Uint8Array): Uint8Array | undefined => {
-    const result = applied({ ...patch, bytes: body }, { bytes: value, contentType: JSON_TYPE });
-    return result.ok ? result.value.bytes : undefined;
-  };
-  return { bytes, assigned, counted, nulls, apply };
+  const apply = (body: Uint8Array, value: Uint8Array): Outcome<Typed> =>
+    applied(
+      { ...patch, bytes: body },
+      value === NO_FIELDS.bytes ? undefined : { bytes: value, contentType: JSON_TYPE },
+    );
+  return { bytes, assigned, counted, sets, objects, given, nulls, apply };
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {

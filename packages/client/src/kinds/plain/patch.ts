@@ -5,7 +5,10 @@
 import { lastExpiry } from "@kvorum/core/checks";
 import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor } from "@kvorum/core/client";
 import type { Codec } from "../../values/codecs/codec.js";
+import { copyWithOrigins } from "../../values/codecs/edits/origins.js";
+import { isPlain } from "../../values/codecs/edits/trees.js";
 import { JSON_TYPE, jsonCodec } from "../../values/codecs/json-codec.js";
+import { schemaOf } from "../../values/codecs/merge-aids.js";
 import { withOwnBytes } from "../../values/codecs/own-bytes.js";
 import { strictText } from "../../values/codecs/utf8.js";
 import { contextText } from "../../base/results/context-text.js";
@@ -134,7 +137,8 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
     throw new ValidationError("bad-parameter", "patch takes the fields to set; to run a function, use update");
   const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
   const type = isMergePatch ? MERGE_PATCH_TYPE : patchTypeFor(strictText.decode(bytes));
-  return { bytes, type, isExplicit: isMergePatch };
+  const given = schemaOf(codec) === undefined || isPlain(patch) ? undefined : copyWithOrigins(patch);
+  return { bytes, type, isExplicit: isMergePatch, given };
 }
 
 /**

@@ -27,7 +27,7 @@ type Options = SchemaOptions & NumberOptions;
  * does not check that values have the type `T`.
  *
  * A write rejects values that JSON would change, such as a Map or NaN. It also rejects a Date, unless there is a schema
- * that accepts the date's JSON string on a read. An integer that a JavaScript number would round, such as an ID of 19
+ * that reads it back as one. An integer that a JavaScript number would round, such as an ID of 19
  * digits, is read as a bigint.
  */
 export function json<T>(options?: NumberOptions): Codec<T>;
@@ -36,7 +36,7 @@ export function json<In, Out extends In>(
   options?: SchemaOptions & NumberOptions,
 ): Codec<Out, InputOf<In, Out>>;
 export function json(first?: unknown, options?: Options): Codec<unknown> {
-  return withOwnBytes(shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options));
+  return withOwnBytes(shaped(jsonCodec, first, options));
 }
 
 /**
@@ -91,14 +91,14 @@ function isOptions(first: unknown): first is NumberOptions {
   return "bigint" in first || (kinds.length > 0 && kinds.every((kind) => kind === "boolean" || kind === "number"));
 }
 
-function shaped(codecOf: (bigint: boolean) => Codec<unknown>, first: unknown, given?: Options): Codec<unknown> {
+function shaped(codecOf: typeof jsonCodec, first: unknown, given?: Options): Codec<unknown> {
   const options = given ?? {};
   refuseUnlisted("the codec", options, ["bigint", "migrate"]);
-  if (isSchema(first)) return withSchema(codecOf(options.bigint === true), first, options);
-  if (first === undefined) return codecOf(options.bigint === true);
+  if (isSchema(first)) return withSchema(codecOf(true, options.bigint === true), first, options);
+  if (first === undefined) return codecOf(false, options.bigint === true);
   if (isOptions(first)) {
     refuseUnlisted("the codec", first, ["bigint"]);
-    return codecOf(first.bigint === true);
+    return codecOf(false, first.bigint === true);
   }
   throw new TypeError(
     "the first argument must be a Standard Schema (such as one from zod, valibot or arktype), { bigint: true " +

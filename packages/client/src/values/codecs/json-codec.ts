@@ -23,12 +23,12 @@ export const JSON_TYPE = "application/json";
 const mark = drawnOnce();
 
 /**
- * Creates the JSON codec. `takesToJson` allows objects with a `toJSON` method, such as dates. It is set if there is a
- * schema, which can convert their JSON back. With `bigint`, all integers beyond the safe range are read as bigints, and
+ * Creates the JSON codec. `hasSchema` allows small bigints, and objects with a `toJSON` method, such as dates, because
+ * a schema can convert their JSON back. With `bigint`, all integers beyond the safe range are read as bigints, and
  * small bigints may be written too.
  */
-export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
-  const format = jsonFormat(takesToJson, bigint);
+export function jsonCodec(hasSchema: boolean, bigint: boolean): Codec<unknown> {
+  const format = jsonFormat(hasSchema, hasSchema || bigint);
   // With the option `bigint`, every integer beyond the safe range is read as a bigint. Without it, such an integer
   // stays a number if that number prints with the same digits. So by default, every number that JavaScript has
   // written is read as a number.
@@ -54,12 +54,18 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
     return utf8(isMarked || plain === undefined ? text.replace(new RegExp(`"${mark()}([^"]+)"`, "g"), "$1") : text);
   };
   const exact: ExactFormat = {
-    decode: (bytes) =>
-      parseMarked(
-        strictText.decode(bytes),
+    decode(bytes) {
+      const text = strictText.decode(bytes);
+      // Most values were written by JavaScript, and so print as they are stored. Testing that is faster than looking
+      // at each number.
+      const value: unknown = mayRound(text) ? undefined : JSON.parse(text);
+      if (JSON.stringify(value) === text) return value;
+      return parseMarked(
+        text,
         (token) => isBig(token) || String(Number(token)) !== token,
         (token) => (isBig(token) ? BigInt(token) : new Digits(token)),
-      ),
+      );
+    },
     encode: (value, read) =>
       encode(
         withoutDigits(value, (text) => mark() + text),

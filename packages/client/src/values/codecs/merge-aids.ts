@@ -2,8 +2,11 @@
  * Extra functions that this package's own codecs offer to merges and edits. They are kept out of {@link Codec}, because
  * a program's own codec may have methods with the same names.
  */
+import type { Outcome } from "@kvorum/core/client";
 import type { Codec } from "./codec.js";
-import type { ParsedPatch, Patchable } from "./edits/patch-start.js";
+import type { Assigned, Assignment } from "./edits/assigned.js";
+import type { Patched } from "./edits/patch-result.js";
+import type { ParsedPatch } from "./edits/patch-start.js";
 import type { Part } from "./edits/rebuild.js";
 import type { Source } from "./edits/source.js";
 import { givesOwnBytes } from "./own-bytes.js";
@@ -17,6 +20,13 @@ import type { ReadNumbers } from "./rounded.js";
 export interface ExactFormat {
   decode(bytes: Uint8Array): unknown;
   encode(value: unknown, read: ReadNumbers | undefined): Uint8Array;
+}
+
+export interface Patchable {
+  /** The value to which the patch must be applied. */
+  readonly bytes: Uint8Array;
+  /** Applies the patch. It fails if the patch does not fit the value, and throws if the schema refuses the result. */
+  apply(): Outcome<Patched> | Promise<Outcome<Patched>>;
 }
 
 interface SchemaAids {
@@ -35,6 +45,8 @@ interface SchemaAids {
     patch: ParsedPatch,
     pointers: Source["pointers"],
   ): Patchable | undefined | Promise<Patchable | undefined>;
+  /** Returns the value to store if a program writes single paths of a value. */
+  assigned(assignment: Assignment): Assigned | Promise<Assigned>;
   /**
    * Returns `bytes`, the encoding of `value`, without the defaults that differ on each run of the schema, such as
    * random IDs. It is used for the `initial` value of documents, so that all clients start from the same bytes.

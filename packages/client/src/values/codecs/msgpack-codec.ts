@@ -9,8 +9,8 @@ import { msgpackFormat, refuseChange } from "./value-check.js";
 const UINT64 = 0xcf;
 const INT64 = 0xd3;
 
-export function msgpackCodec(bigint: boolean): Codec<unknown> {
-  const format = { ...msgpackFormat, keepsBigint: bigint };
+export function msgpackCodec(hasSchema: boolean, bigint: boolean): Codec<unknown> {
+  const format = { ...msgpackFormat, keepsBigint: hasSchema || bigint };
   const write = (value: unknown, read?: ReadNumbers): Uint8Array => {
     if (value === undefined) throw new TypeError("undefined cannot be encoded as MessagePack");
     const bytes =

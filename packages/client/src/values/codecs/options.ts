@@ -5,7 +5,7 @@ export interface NumberOptions {
   /**
    * With `true`, all integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints. Without it, `json()` reads only
    * those as bigints that a number would round, while `msgpack()` still does so for all of them. The option also allows
-   * writing bigints that fit a number. They are read back as numbers, unless the schema rejects a number at that path.
+   * writing bigints that are read back as numbers. A schema that asks for a bigint gets one without this option.
    */
   readonly bigint?: boolean | undefined;
 }

@@ -3,24 +3,27 @@
  * when they are read. The option `migrate` converts stored values of an older shape.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { copyOf, warn } from "#platform";
+import { copyOf } from "#platform";
 import { after } from "../../base/waits/after.js";
 import type { Codec, StoredForm } from "./codec.js";
-import { defaultsIn, withValues } from "./edits/defaults.js";
+import { assigned, type Assigned, type Assignment } from "./edits/assigned.js";
+import { defaultsIn } from "./edits/defaults.js";
 import { edited } from "./edits/edit.js";
-import { normalForm, type Form } from "./edits/normal-form.js";
+import type { Form } from "./edits/form.js";
+import { normalForm } from "./edits/normal-form.js";
 import { noteOrigins } from "./edits/origins.js";
-import { PatchStart, type ParsedPatch, type Patchable } from "./edits/patch-start.js";
+import { PatchResult } from "./edits/patch-result.js";
+import { PatchStart, type ParsedPatch } from "./edits/patch-start.js";
 import { Part } from "./edits/rebuild.js";
-import { basisOf, type Source } from "./edits/source.js";
+import { basisOf, everyPath, type Source } from "./edits/source.js";
 import { Starts, type Shown } from "./edits/start.js";
 import { run, tried, waited, type Steps } from "./edits/steps.js";
-import { isObject, same, valueAt, withoutDigits } from "./edits/trees.js";
+import { isObject, printOf, same, valueAt, withoutDigits, withValues } from "./edits/trees.js";
 import { varyingAmong } from "./edits/varying.js";
-import { JSON_TYPE } from "./json-codec.js";
-import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
+import { aidsOf, withAids, type ExactFormat, type Patchable } from "./merge-aids.js";
 import type { SchemaOptions } from "./options.js";
-import { DATE_REMEDY, pathOf, refusedDates, SchemaIssues } from "./schema-issues.js";
+import { revived } from "./revival.js";
+import { pathOf, SchemaIssues } from "./schema-issues.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
 
 type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
@@ -43,12 +46,6 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
   return withAids({ parse: aidsOf(inner).parse, schema: checked, unchecked: inner }, codec);
 }
 
-/**
- * The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. The warning says that a
- * default which is a `Date` cannot be stored, because the schema rejects the string that JSON makes of it.
- */
-const warnedOfDates = new WeakSet<object>();
-
 class CheckedFormat<T> {
   readonly #exact: ExactFormat;
   /**
@@ -70,8 +67,8 @@ class CheckedFormat<T> {
   ) {
     this.#exact = aidsOf(inner).exact as ExactFormat;
     const show = (stored: unknown): Steps<unknown> =>
-      tried(() => after(this.#checkStored(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf));
-    this.#starts = new Starts(this.#exact, show, schema);
+      tried(() => after(this.#check(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf));
+    this.#starts = new Starts(this.#exact, show, schema, (next) => this.#formFor(next, undefined, true));
   }
 
   decode(bytes: Uint8Array, form: StoredForm): T | Promise<T> {
@@ -82,7 +79,13 @@ class CheckedFormat<T> {
   *encode(next: unknown, read: ReadNumbers | undefined): Steps<Uint8Array> {
     const form = this.#formFor(next, read);
     const output = yield* waited(form.check(next));
-    return this.#noted(form.encode(yield* normalForm(form, { next, input: next, output })), output);
+    let stored = yield* normalForm(form, { next, input: next, output });
+    if (stored !== output) stored = yield* this.#starts.completed(new Part(stored, output), everyPath);
+    return this.#noted(form.encode(stored), output);
+  }
+
+  assigned(assignment: Assignment): Assigned | Promise<Assigned> {
+    return run(assigned(this.#starts, assignment));
   }
 
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
@@ -131,7 +134,15 @@ class CheckedFormat<T> {
     const stored = part ? part.stored : yield* tried(() => this.#exact.decode(bytes));
     if (stored === undefined) return undefined;
     const old = { ...this.#shown(bytes, part ?? new Part(stored, stored)), isRefused: part === undefined };
-    return yield* new PatchStart(this.#starts, old, patch).prepared(pointers);
+    const prepared = yield* new PatchStart(this.#starts, old, patch).prepared(pointers);
+    const apply: Patchable["apply"] = () => {
+      const steps = new PatchResult(this.#starts, old, patch, prepared).computed((each) => this.#reread(each));
+      return after(run(steps), (result) => {
+        if (result.ok) noteOrigins(result.value.shown, this.schema, copyOf(result.value.bytes));
+        return result;
+      });
+    };
+    return { bytes: prepared.bytes, apply };
   }
 
   #shown(bytes: Uint8Array, part: Part): Shown {
@@ -177,16 +188,24 @@ class CheckedFormat<T> {
   }
 
   #formFor(next: unknown, read: ReadNumbers | undefined, isExact = false): Form {
-    const encode = (value: unknown): Uint8Array =>
-      isExact ? this.#exact.encode(value, read) : (encodeWith(this.inner, value, read) as Uint8Array);
+    // The value that a write has tried out last is normally the one that it stores.
+    let last: { readonly value: unknown; readonly bytes: Uint8Array } | undefined;
+    const encode = (value: unknown): Uint8Array => {
+      if (last !== undefined && last.value === value) return last.bytes;
+      const bytes = isExact ? this.#exact.encode(value, read) : (encodeWith(this.inner, value, read) as Uint8Array);
+      last = { value, bytes };
+      return bytes;
+    };
     return {
       encode,
-      reread: (stored) => run(this.#reread(encode(stored), next)),
+      decode: (bytes) => this.#exact.decode(bytes),
+      mixesIntegers: this.options.bigint === true,
+      reread: (stored) => after(this.#reread(encode(stored)), ({ shown }) => shown),
       check: (input) =>
-        after(this.#check(isExact ? withoutDigits(input, Number) : input), (result) =>
+        after(this.#check(isExact ? withoutDigits(input, Number) : input, next), (result) =>
           result.issues === undefined
             ? result.value
-            : run(this.#checkEncoded(() => encode(input), next, result.issues)),
+            : run(this.#checkEncoded(() => encode(input), next, Array.from(result.issues))),
         ),
     };
   }
@@ -196,91 +215,67 @@ class CheckedFormat<T> {
    * that converts strings to dates rejects a `Date`, but accepts its JSON. The schema's output is returned only if it
    * equals the program's value `next` at all paths that the first try rejected (`issues`). Otherwise this throws.
    */
-  *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<T> {
-    const result = yield* tried(() => this.#checkStored(this.inner.decode(encode(), this.inner)));
-    if (result === undefined) throw new SchemaIssues(issues);
-    const value = valueOf(result);
-    if (issues.map(pathOf).every((path) => same(valueAt(value, path), valueAt(next, path)))) return value;
-    throw new SchemaIssues(issues);
-  }
-
-  #check(value: unknown): Result<T> | Promise<Result<T>> {
-    return this.schema["~standard"].validate(value);
-  }
-
-  /**
-   * Validates a stored value. The bytes do not say whether a small integer such as 5 was a bigint. So with the option
-   * `bigint`, integers that the schema rejects are tried again as bigints.
-   */
-  #checkStored(stored: unknown): Result<T> | Promise<Result<T>> {
-    return after(this.#check(stored), (result) => {
-      if (this.options.bigint !== true || result.issues === undefined) return result;
-      const widened = result.issues.reduce((value, { path = [] }) => withBigint(value, path), stored);
-      return widened === stored ? result : after(this.#check(widened), (second) => (second.issues ? result : second));
+  *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<unknown> {
+    let shown: unknown;
+    try {
+      ({ shown } = yield* waited(this.#reread(encode())));
+    } catch (error) {
+      if (!(error instanceof SchemaIssues)) throw new SchemaIssues(issues);
+      const paths = new Set(error.paths.map(printOf));
+      const inBoth = issues.filter((issue) => paths.has(printOf(pathOf(issue))));
+      throw inBoth.length === 0 ? error : new SchemaIssues(inBoth);
+    }
+    const left = issues.filter((issue) => {
+      const set = valueAt(next, pathOf(issue));
+      return set !== undefined && !same(valueAt(shown, pathOf(issue)), set);
     });
+    if (left.length === 0) return shown;
+    throw new SchemaIssues(left);
+  }
+
+  /** Runs the schema, and gives it the dates and bigints that it asks for, except in `given`, the program's value. */
+  #check(value: unknown, given?: unknown): Result<T> | Promise<Result<T>> {
+    return after(this.schema["~standard"].validate(value), (result) =>
+      result.issues === undefined || value === given ? result : run(revived(this.schema, value, result.issues, given)),
+    );
   }
 
   #read(bytes: Uint8Array, form: StoredForm = this.inner): Read<T> | Promise<Read<T>> {
     const { migrate } = this.options;
     const stored = this.inner.decode(bytes, form);
-    return after(this.#checkStored(stored), (result): Read<T> | Promise<Read<T>> => {
-      if (result.issues === undefined) return { value: result.value };
-      if (migrate === undefined) return this.#refuse(stored, result.issues);
-      return after(migrate(stored, result.issues), (migrated) =>
-        after(this.#check(migrated), (second) =>
-          second.issues === undefined ? { value: second.value, migrated } : this.#refuse(migrated, second.issues),
-        ),
+    return after(this.#check(stored), (result): Read<T> | Promise<Read<T>> => {
+      const { issues } = result;
+      if (issues === undefined) return { value: result.value, stored };
+      if (migrate === undefined) throw new SchemaIssues(issues, stored);
+      return after(migrate(stored, issues), (migrated) =>
+        after(this.#check(migrated), (second) => {
+          if (second.issues !== undefined) throw new SchemaIssues(second.issues, migrated);
+          return { value: second.value, stored, migrated, issues };
+        }),
       );
     });
   }
 
-  #refuse(stored: unknown, issues: readonly StandardSchemaV1.Issue[]): Promise<never> {
-    const dates = this.inner.contentType === JSON_TYPE ? run(refusedDates(this.schema, stored, issues)) : [];
-    return after(dates, (paths) => {
-      throw new SchemaIssues(issues, paths, stored);
-    });
-  }
-
   /**
-   * Returns what a later read would return for `bytes`, which are an encoding of the program's value `next`. A write
-   * uses this to choose a form to store that reads back as the intended value.
+   * Reads `bytes` that a write might store, as a later read would. `migrate` may only give their parts other types,
+   * such as a class for a string. Any other change means that the write is invalid, and `migrate` would conceal that.
    */
-  *#reread(bytes: Uint8Array, next: unknown): Steps<T> {
-    try {
-      return (yield* waited(this.#read(bytes))).value;
-    } catch (error) {
-      // If the schema rejects the JSON string of a `Date` that it has itself added as a default, the caller catches
-      // this error, and the write succeeds without storing that default. No error would tell the program, so print a
-      // warning.
-      const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
-      if (path && !warnedOfDates.has(this.schema)) {
-        warnedOfDates.add(this.schema);
-        const what = `the default of ${path.join(".")} is not stored, and so is computed again at each read`;
-        warn("KVORUM_DATE", `${what}, because JSON has no dates and would store it as text: ${DATE_REMEDY}`);
-      }
-      throw error;
-    }
+  #reread(bytes: Uint8Array): Part | Promise<Part> {
+    return after(this.#read(bytes), ({ value, stored, migrated, issues }) => {
+      // `migrate` may have modified its argument, so decode again.
+      if (issues !== undefined && printOf(migrated) !== printOf(this.inner.decode(bytes, this.inner)))
+        throw new SchemaIssues(issues);
+      return new Part(stored, value);
+    });
   }
 }
 
 interface Read<T> {
   readonly value: T;
+  readonly stored: unknown;
+  /** What `migrate` has returned, if the schema has rejected `stored` with `issues`. */
   readonly migrated?: unknown;
-}
-
-/**
- * Returns a copy of `value` in which the integer at the given path is a bigint, or `value` itself if that path has no
- * integer. A small bigint is decoded as a number, so it must be converted back for a schema that expects a bigint
- * there.
- */
-function withBigint(value: unknown, [step, ...rest]: NonNullable<StandardSchemaV1.Issue["path"]>): unknown {
-  if (step === undefined) return Number.isSafeInteger(value) ? BigInt(value as number) : value;
-  if (typeof value !== "object" || value === null) return value;
-  const name = typeof step === "object" ? step.key : step;
-  const field: unknown = Reflect.get(value, name);
-  const widened = withBigint(field, rest);
-  if (widened === field) return value;
-  return Array.isArray(value) ? value.with(Number(name), widened) : { ...value, [name]: widened };
+  readonly issues?: readonly StandardSchemaV1.Issue[];
 }
 
 /** Whether `value` is a schema and not codec options. Some schemas are functions (arktype's). */

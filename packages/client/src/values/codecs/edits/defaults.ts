@@ -7,7 +7,6 @@ import { placesBeforeEdit } from "./elements.js";
 import type { Part } from "./rebuild.js";
 import type { Steps } from "./steps.js";
 import {
-  fieldsFrom,
   Frozen,
   hasFields,
   isList,
@@ -17,6 +16,7 @@ import {
   printOf,
   same,
   valueAt,
+  withValues,
   type Path,
 } from "./trees.js";
 
@@ -150,26 +150,13 @@ export function* storable(show: Show, stored: unknown, defaults: readonly Defaul
  * Returns a copy of `stored` with each of a schema's `defaults` set at its path, or `stored` itself if there are none.
  */
 export function withDefaults(stored: unknown, defaults: readonly Default[]): unknown {
-  const values = defaults.map(({ at, value }) => [at, value] as const);
-  return values.length === 0 ? stored : withValues(stored, values);
+  return withValues(
+    stored,
+    defaults.map(({ at, value }) => [at, value]),
+  );
 }
 
-function another(value: unknown): unknown {
+/** Returns a value that differs from `value`, to test whether a schema reacts to a field. */
+export function another(value: unknown): unknown {
   return typeof value === "number" ? value + 1 : typeof value === "boolean" ? !value : `${typeof value}?`;
-}
-
-/**
- * Returns `whole` with each of `values` set at its path. An undefined value removes the field. Only the objects and
- * lists along those paths are copied, each once.
- */
-export function withValues(whole: unknown, values: readonly (readonly [at: Path, value: unknown])[]): unknown {
-  const below = new Map<string | number, [Path, unknown][]>();
-  for (const [[step, ...rest], value] of values) {
-    if (step === undefined) return value;
-    if (below.get(step)?.push([rest, value]) === undefined) below.set(step, [[rest, value]]);
-  }
-  const partAt = (step: string | number): unknown =>
-    below.has(step) ? withValues(member(whole, step), below.get(step) ?? []) : member(whole, step);
-  if (isList(whole)) return whole.map((_, step) => partAt(step));
-  return fieldsFrom([...new Set([...namesIn(whole), ...(below.keys() as Iterable<string>)])], partAt);
 }

@@ -3,7 +3,8 @@
  * so this makes guesses, and checks each by running the schema. The first guess is normally right, unless the schema
  * changes the shape of the value, for example by renaming a field.
  */
-import type { Checked, Form } from "./normal-form.js";
+import { SchemaIssues } from "../schema-issues.js";
+import type { Checked, Form } from "./form.js";
 import { Rebuilt, type Basis, type Reshaping } from "./rebuild.js";
 import { tried, waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, valueAt } from "./trees.js";
@@ -59,8 +60,9 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   const checked = yield* waited(form.check(plain.value));
   const [derived] = missing.filter(({ path, old }) => old.stored === undefined && valueAt(next, path) !== undefined);
   if (derived === undefined) return resultOf(plain, checked);
-  throw new TypeError(
-    `the schema would not read the change of ${derived.path.join(".")}: let it accept its own output there`,
+  throw SchemaIssues.at(
+    derived.path,
+    "a read would not show this field: leave it out if the schema lacks it, or else let the schema accept its own output",
   );
 }
 
@@ -83,12 +85,12 @@ function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
  * same path of the stored value. The further guesses are for a schema that changes the shape of a value, such as by
  * renaming a field. `consumed` are the stored fields that the schema reads but does not output, and `missing` the
  * changes that the first guess has lost. The guesses go from the one that keeps most of the stored value to the one
- * that keeps none.
+ * that keeps only the unknown fields.
  */
 function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator<Reshaping> {
   if (consumed.size > 0) yield* [{ consumed, rename: 0 }, { consumed, rename: 1 }, { consumed }];
   for (let depth = missing.reduce((most, { path }) => Math.max(most, path.length), -1); depth >= 0; depth--) {
-    yield { whole: new Set(missing.map(({ path }) => printOf(path.slice(0, depth)))) };
+    yield { whole: { paths: new Set(missing.map(({ path }) => printOf(path.slice(0, depth)))), consumed } };
   }
 }
 

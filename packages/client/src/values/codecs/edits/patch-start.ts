@@ -7,21 +7,13 @@
  *     patch    { set: { "/name": "Ada" }, increment: { "/credits": -1 } }
  *     start    { "credits": 100 }
  */
-import {
-  ALL_BELOW,
-  defaultsIn,
-  isNamed,
-  placeOf,
-  storable,
-  withValues,
-  type Default,
-  type Pointer,
-} from "./defaults.js";
+import type { Outcome } from "@kvorum/core/client";
+import { ALL_BELOW, defaultsIn, placeOf, storable, type Default, type Pointer } from "./defaults.js";
 import { Part } from "./rebuild.js";
 import type { Source } from "./source.js";
 import type { Shown, Starts } from "./start.js";
-import { run, type Steps } from "./steps.js";
-import { isList, isObject, printOf, same, valueAt, type Path } from "./trees.js";
+import type { Steps } from "./steps.js";
+import { isList, isObject, printOf, valueAt, withValues, type Path } from "./trees.js";
 
 /** A patch, with the paths that it changes. */
 export interface ParsedPatch {
@@ -33,31 +25,32 @@ export interface ParsedPatch {
   readonly assigned: readonly (readonly [names: Pointer, inPatch: Path])[];
   /** The paths that the patch increments, adds elements to, or removes elements from. */
   readonly counted: readonly Pointer[];
+  /** The patch's `add` and `remove` operations, each with the location of its list of elements in the patch. */
+  readonly sets: readonly (readonly [names: Pointer, inPatch: Path])[];
+  /** The paths at which a merge patch has an object, which it creates if the value has none there. */
+  readonly objects: readonly Pointer[];
+  /** The patch as the program has given it, if it has values that JSON converts, such as dates. */
+  readonly given: unknown;
   /**
    * The paths that the patch removes by setting them to `null`. They are listed so that an error can point this out if
    * the program has probably meant to store `null`. The list is empty if the program has explicitly asked for a JSON
    * Merge Patch, in which `null` is known to remove a field.
    */
   readonly nulls: readonly Pointer[];
-  /** Applies an encoded patch to an encoded value. Undefined if that fails, as for an increment of a string. */
-  apply(patch: Uint8Array, value: Uint8Array): Uint8Array | undefined;
+  /** Applies an encoded patch to an encoded value. It fails, for example, for an increment of a string. */
+  apply(patch: Uint8Array, value: Uint8Array): Outcome<{ readonly bytes: Uint8Array }>;
 }
 
-export interface Patchable {
+/** A patch's start, and the patch to apply to it. Each is there both decoded and encoded. */
+export interface Prepared {
+  readonly start: unknown;
   readonly bytes: Uint8Array;
   /**
-   * The encoded patch. Where it assigns an object, that object also gets the schema's defaults that must be stored,
-   * such as random IDs and the fields that a merge rule or an index names.
+   * The patch. Where it assigns an object, that object also gets the schema's defaults that must be stored, such as
+   * random IDs and the fields that a merge rule or an index names.
    */
-  readonly patch: Uint8Array;
-  /**
-   * Throws if a read would not show what the patch has asked for. `patched` is the patch's result, and `shown` the
-   * schema's output for it. One such case is a patch that sets a field which the schema computes, so that the new value
-   * is ignored. The other is a `null` that removes a field, which then gets its default, although the schema would
-   * accept `null` there. If there is no such problem, this remembers the value that the patch started from, for the
-   * write's change record.
-   */
-  check(patched: Uint8Array, shown: unknown): void | Promise<void>;
+  readonly body: unknown;
+  readonly bodyBytes: Uint8Array;
 }
 
 /**
@@ -65,15 +58,6 @@ export interface Patchable {
  * for them. Each test costs a run of the schema.
  */
 const PROBES_MAX = 64;
-
-/**
- * Returns the source text of a patch that stores `null` at the path `names`. Error messages suggest it, because in a
- * plain merge patch `null` removes the field.
- */
-export function patchStoringNull(names: Pointer): string {
-  const pointer = names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join("");
-  return `{ set: { ${JSON.stringify(pointer)}: null } }`;
-}
 
 export class PatchStart {
   readonly #changed: readonly Pointer[];
@@ -90,7 +74,7 @@ export class PatchStart {
     this.#body = this.#givenBody = starts.exact.decode(patch.bytes);
   }
 
-  *prepared(pointers: Source["pointers"]): Steps<Patchable> {
+  *prepared(pointers: Source["pointers"]): Steps<Prepared> {
     const { starts, old, patch } = this;
     // If the patch assigns a whole list, the program has usually edited the list that it read, whose elements had the
     // schema's defaults. So add all defaults inside the old list to the value that the patch is applied to (`#start`).
@@ -107,11 +91,8 @@ export class PatchStart {
     }
     const bytes = this.#start === old.part.stored && !old.isMigrated ? old.bytes : this.#encoded(this.#start);
     starts.noteExactly(old, this.#start, bytes);
-    return {
-      bytes,
-      patch: this.#body === this.#givenBody ? patch.bytes : this.#encoded(this.#body),
-      check: (patched, shown) => run(this.#check(patched, shown)),
-    };
+    const bodyBytes = this.#body === this.#givenBody ? patch.bytes : this.#encoded(this.#body);
+    return { start: this.#start, bytes, body: this.#body, bodyBytes };
   }
 
   /**
@@ -181,7 +162,7 @@ export class PatchStart {
     for (const { at, value } of defaults) {
       // Skip defaults inside the elements of a list on which the patch has an `add` or a `remove`, which treat the list
       // as a set. Such elements are identified by their content, so an added field would turn them into different
-      // elements.
+      // elements. New elements get their defaults later (set-elements.ts).
       if (sets.some((set) => isInside(at, set))) continue;
       const inPatch = this.#inPatch(result, at);
       if (inPatch === undefined) ofStart.push([at, value]);
@@ -209,35 +190,15 @@ export class PatchStart {
    * returns the decoded result. Undefined if the patch does not fit that value.
    */
   #result(): unknown {
-    const bytes = this.patch.apply(this.#encoded(this.#body), this.#encoded(this.#start));
-    return bytes && this.starts.exact.decode(bytes);
+    const result = this.patch.apply(this.#encoded(this.#body), this.#encoded(this.#start));
+    return result.ok ? this.starts.exact.decode(result.value.bytes) : undefined;
   }
 
   #encoded(value: unknown): Uint8Array {
     return this.starts.exact.encode(value, undefined);
   }
-
-  *#check(patched: Uint8Array, shown: unknown): Steps<void> {
-    const { starts, old } = this;
-    const refilled = this.patch.nulls.filter((names) => (valueAt(shown, names) ?? null) !== null);
-    if (this.#start === old.part.stored && !starts.isDerived(old) && refilled.length === 0) return;
-    const stored = starts.exact.decode(patched);
-    for (const { at, shownAt, value } of defaultsIn(new Part(this.#start, old.part.shown))) {
-      const set = isNamed(this.#start, at, this.#changed) ? valueAt(stored, at) : undefined;
-      if (set !== undefined && !same(set, value) && same(valueAt(shown, shownAt), value))
-        throw new TypeError(`the schema computes ${shownAt.join(".")}, so it would not show the patch: use update`);
-    }
-    for (const names of old.isRefused ? [] : refilled) {
-      if (valueAt(yield* starts.show(withValues(stored, [[names, null]])), names) !== null) continue;
-      throw new TypeError(
-        `null removes ${names.join(".")}, which then has its default: to store null, patch with ${patchStoringNull(names)}; ` +
-          "to return to the default, pass the option { mergePatch: true }",
-      );
-    }
-    yield* starts.note(old, stored, patched, this.#start);
-  }
 }
 
-function isInside(at: Path, outer: Path): boolean {
+export function isInside(at: Path, outer: Path): boolean {
   return at.length > outer.length && outer.every((step, depth) => step === at[depth]);
 }

@@ -5,7 +5,18 @@
  */
 import { identityOf, placesBeforeEdit, placesInInput, type Places } from "./elements.js";
 import { originOf, type Origin, type Decoding } from "./origins.js";
-import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, type Fields, type Path } from "./trees.js";
+import {
+  fieldsFrom,
+  hasFields,
+  isList,
+  member,
+  namesIn,
+  printOf,
+  same,
+  withValues,
+  type Fields,
+  type Path,
+} from "./trees.js";
 
 /**
  * A part of a value in two forms: as it is `stored`, and as it is `shown` to the program, that is, in the schema's
@@ -42,6 +53,38 @@ export class Part {
     }
     return child;
   }
+
+  /** The part at a path of the stored value. Its `shown` is undefined if the schema's output lacks that part. */
+  storedAt([step, ...rest]: Path): Part {
+    if (step === undefined) return this;
+    const shownStep = typeof step === "number" ? this.places.indexOf(step) : step;
+    return (shownStep === -1 ? new Part(member(this.stored, step), undefined) : this.below(shownStep)).storedAt(rest);
+  }
+
+  /** Converts a path of the schema's output to the path in the stored value. */
+  storedPathOf([step, ...rest]: Path): Path {
+    if (step === undefined) return [];
+    return [typeof step === "number" ? (this.places[step] ?? -1) : step, ...this.below(step).storedPathOf(rest)];
+  }
+}
+
+/**
+ * Lists the stored fields in `old` that the schema drops from its output, and which would be lost if `next` replaced
+ * it. Each comes with the path at which it belongs in `next`, which begins with `at`.
+ */
+export function hiddenIn(old: Part, next: unknown, at: Path = []): [Path, unknown][] {
+  const { stored, shown } = old;
+  if (same(stored, shown)) return [];
+  if (isList(next) && isList(shown)) {
+    const places = placesBeforeEdit(shown, next, Array.from({ length: next.length }));
+    return places.flatMap((place, now) =>
+      place === undefined ? [] : hiddenIn(old.below(place), next[now], [...at, now]),
+    );
+  }
+  return (hasFields(next) && hasFields(shown) ? namesIn(stored) : []).flatMap((name): [Path, unknown][] => {
+    if (member(shown, name) !== undefined) return hiddenIn(old.below(name), member(next, name), [...at, name]);
+    return member(next, name) === undefined ? [[[...at, name], member(stored, name)]] : [];
+  });
 }
 
 /** The stored values that an edit starts from. */
@@ -80,10 +123,11 @@ export interface Reshaping {
    */
   readonly rename?: number;
   /**
-   * The paths at which the program's value is stored as it is, ignoring what was stored before. This is the last resort
-   * if no more careful guess reads back correctly. Each path is converted to a text with {@link printOf}.
+   * The paths at which the program's value is stored as it is, each as a text from {@link printOf}. Of what was stored
+   * there, only the fields stay that the schema neither outputs nor reads (`consumed`). This is the last resort if no
+   * more careful guess reads back correctly.
    */
-  readonly whole?: ReadonlySet<string>;
+  readonly whole?: { readonly paths: ReadonlySet<string>; readonly consumed: ReadonlySet<unknown> };
 }
 
 /**
@@ -116,7 +160,14 @@ export class Rebuilt {
   }
 
   #rebuild(here: readonly Part[], next: unknown, path: Path): unknown {
-    if (this.how.whole?.has(printOf(path)) === true) return next;
+    const { whole } = this.how;
+    if (whole?.paths.has(printOf(path)) === true) {
+      const hidden = here.slice(0, 1).flatMap((old) => hiddenIn(old, next));
+      return withValues(
+        next,
+        hidden.filter(([at]) => !whole.consumed.has(at.at(-1))),
+      );
+    }
     const own = this.#partOf(originOf(next)) ?? this.#movedTo(here, next);
     const parts = own?.stored === undefined ? here : [own, ...here.slice(1)];
     const [first] = parts;

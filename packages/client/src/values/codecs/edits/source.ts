@@ -3,7 +3,7 @@
  * left unchanged.
  */
 import { equalBytes } from "@kvorum/core/client";
-import type { Pointer } from "./defaults.js";
+import { ALL_BELOW, type Pointer } from "./defaults.js";
 import { originOf, type Decoding } from "./origins.js";
 import { Part, type Basis } from "./rebuild.js";
 import { tried, type Steps } from "./steps.js";
@@ -42,8 +42,11 @@ export interface Source {
    * function is called only if a value lacks a field that the schema adds. The list is empty if the token may not read
    * the bucket's settings.
    */
-  readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
+  readonly pointers?: (() => readonly Pointer[] | Promise<readonly Pointer[]>) | undefined;
 }
+
+/** As `pointers`, this makes a write store all of the schema's defaults. */
+export const everyPath: Source["pointers"] = () => [ALL_BELOW];
 
 /**
  * If a schema has random defaults, each decoding of one stored value gives another result. This many earlier results

@@ -4,13 +4,28 @@
  * defaults would count as changes by the writer. So this file remembers, for the bytes of a write, how its start
  * differs from the stored value (I1190).
  */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { Recent } from "../../../base/recent.js";
+import { SchemaIssues } from "../schema-issues.js";
 import { defaultsIn, isNamed, keptIn, storable, withDefaults } from "./defaults.js";
 import type { Default, Pointer, Show } from "./defaults.js";
+import type { Form } from "./form.js";
 import { Part } from "./rebuild.js";
 import type { Source } from "./source.js";
-import { waited, type Steps } from "./steps.js";
-import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
-import { varyingAmong } from "./varying.js";
+import { tried, waited, type Steps } from "./steps.js";
+import {
+  fieldsFrom,
+  hasFields,
+  member,
+  namesIn,
+  printOf,
+  same,
+  valueAt,
+  withoutDigits,
+  withValues,
+  type Path,
+} from "./trees.js";
+import { isNearNow, varyingAmong } from "./varying.js";
 
 /**
  * How a stored value differs from the same value after migration, and with those of the schema's defaults that a write
@@ -65,12 +80,40 @@ export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);
 }
 
+/** The most field paths of one schema for which `Starts.asksFor` remembers its answer. */
+const ASKED_MAX = 1000;
+
 export class Starts {
+  readonly #asked = new Recent<true>(ASKED_MAX);
+
+  /** `formFor` takes the value that the program writes. */
   constructor(
     readonly exact: { decode(bytes: Uint8Array): unknown; encode(value: unknown, read: undefined): Uint8Array },
     readonly show: Show,
-    readonly schema: object,
+    readonly schema: StandardSchemaV1,
+    readonly formFor: (next: unknown) => Form,
   ) {}
+
+  /**
+   * Whether the schema looks for the field at `at` if `stored` lacks it. That tells a field of the schema's input from
+   * one that a transform computes.
+   */
+  *asksFor(stored: unknown, at: Path): Steps<boolean> {
+    const name = at.at(-1);
+    const pattern = printOf(at.map((step) => (typeof step === "number" ? 0 : step)));
+    if (typeof name !== "string" || this.#asked.get(pattern) === true) return true;
+    const noting =
+      <R>(trap: (target: object, key: string | symbol) => R) =>
+      (target: object, key: string | symbol): R => {
+        if (key === name) this.#asked.set(pattern, true);
+        return trap(target, key);
+      };
+    const whole = withValues(withoutDigits(stored, Number), [[at, undefined]]);
+    const above = at.slice(0, -1);
+    const parent = new Proxy(valueAt(whole, above) as object, { get: noting(Reflect.get), has: noting(Reflect.has) });
+    yield* tried(() => this.schema["~standard"].validate(withValues(whole, [[above, parent]])));
+    return this.#asked.get(pattern) === true;
+  }
 
   /**
    * Returns the stored value (`part.stored`), with those of the schema's defaults added that a write must store
@@ -87,6 +130,7 @@ export class Starts {
    * or an index names (`pointers`), since the nodes cannot run the schema to compute them. `seen` is the value that the
    * program writes: a random default is taken from there, since the program may have used it already. A field that the
    * schema computes or transforms is never selected, because a read would not return the value that is stored for it.
+   * @throws SchemaIssues if that leaves out a default which differs on each run, unless `more` has its path.
    */
   *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
     const { stored } = part;
@@ -99,7 +143,28 @@ export class Starts {
       if (varying.has(each)) return { ...each, value: ofProgram.get(printOf(each.at)) ?? each.value };
       return isNamed(stored, each.at, named) ? each : [];
     });
-    return yield* storable(this.show, stored, wanted);
+    const found = yield* storable(this.show, stored, wanted);
+    const kept = new Set(found.map(({ at }) => at));
+    const unstored = [...varying].filter(({ at }) => !kept.has(at) && !isNamed(stored, at, more));
+    for (const each of new Map(unstored.map((one) => [one.at.at(-1), one])).values())
+      yield* this.#refuseDrifting(stored, each);
+    return found;
+  }
+
+  /**
+   * Refuses a write that cannot store a default such as the current time, because every read would show another one
+   * (I2863). A field that a transform computes is meant to be new at each read, and passes.
+   */
+  *#refuseDrifting(stored: unknown, one: Default): Steps<void> {
+    const { at, shownAt, value } = one;
+    const isShownBy = (shown: unknown): boolean => same(valueAt(shown, shownAt), value);
+    if (!(yield* this.asksFor(stored, at)) || isShownBy(yield* this.show(withDefaults(stored, [one])))) return;
+    if (!isNearNow(value) && isShownBy(yield* this.show(stored))) return;
+    throw SchemaIssues.at(
+      shownAt,
+      "the default differs at each read, and the schema would not read it back if it were stored: " +
+        "set the field, or let the schema accept its own output",
+    );
   }
 
   /**

@@ -30,3 +30,21 @@ export function* tried<T>(call: () => T | Promise<T>): Steps<T | undefined> {
     return undefined;
   }
 }
+
+/** The most trials of `mostOf`. Each costs a run of the schema on the whole value. */
+const TRIALS_MAX = 128;
+
+/**
+ * Returns as many of `all` as work together, and prefers the first ones. It tries all at once, and then each half, so
+ * that a few which do not work cost few trials.
+ */
+export function* mostOf<T>(all: readonly T[], works: (some: ReadonlySet<T>) => Steps<boolean>): Steps<ReadonlySet<T>> {
+  let taken = new Set<T>();
+  const open = all.length === 0 ? [] : [all];
+  for (let trial = 0, some; trial < TRIALS_MAX && (some = open.pop()) !== undefined; trial++) {
+    const more = new Set([...taken, ...some]);
+    if (yield* works(more)) taken = more;
+    else if (some.length > 1) open.push(some.slice(some.length >> 1), some.slice(0, some.length >> 1));
+  }
+  return taken;
+}

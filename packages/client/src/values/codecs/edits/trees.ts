@@ -40,6 +40,47 @@ export function hasFields(value: unknown): value is Fields {
   return Object.prototype.toString.call(value) === "[object Object]";
 }
 
+/** Whether a value is an instance of a class, other than those that the codecs know, such as `Date`. */
+export function isInstance(value: unknown): boolean {
+  if (!isObject(value) || isList(value)) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  return !(value instanceof Date || value instanceof Digits || isBytes(value));
+}
+
+/** Whether JSON stores a value as one of another type, as it stores a `Date` as a string, and a bigint as a number. */
+export function isConverted(value: unknown): boolean {
+  if (!isObject(value)) return typeof value === "bigint";
+  return !isList(value) && !hasFields(value) && !(value instanceof Digits);
+}
+
+/** Whether a value consists only of data that both JSON and MessagePack read back as it was written. */
+export function isPlain(value: unknown): boolean {
+  if (!isObject(value)) return typeof value !== "bigint";
+  return value instanceof Digits || (!isInstance(value) && !isConverted(value) && Object.values(value).every(isPlain));
+}
+
+/** Lists the parts of a value that pass a test, without looking inside them. Their paths begin with `at`. */
+export function partsIn(value: unknown, test: (part: unknown) => boolean, at: Path = []): [Path, unknown][] {
+  const found: [Path, unknown][] = [];
+  const path = [...at];
+  // A schema's transform can create a cycle, by linking an object to its parent.
+  const above = new Set<unknown>();
+  const visit = (part: unknown): void => {
+    if (test(part)) return void found.push([[...path], part]);
+    if ((!isList(part) && !hasFields(part)) || above.has(part)) return;
+    above.add(part);
+    for (const step of isList(part) ? part.keys() : Object.keys(part)) {
+      path.push(step);
+      visit(member(part, step));
+      path.pop();
+    }
+    above.delete(part);
+  };
+  visit(value);
+  return found;
+}
+
 export function member(value: unknown, step: string | number): unknown {
   return isObject(value) && Object.hasOwn(value, step) ? (value as Fields)[step] : undefined;
 }
@@ -60,6 +101,23 @@ export function fieldsFrom(names: readonly string[], valueOf: (name: string) => 
   return Object.fromEntries(
     names.map((name) => [name, valueOf(name)] as const).filter(([, value]) => value !== undefined),
   );
+}
+
+/**
+ * Returns `whole` with each of `values` set at its path. An undefined value removes the field. Only the objects and
+ * lists along those paths are copied, each once.
+ */
+export function withValues(whole: unknown, values: readonly (readonly [at: Path, value: unknown])[]): unknown {
+  if (values.length === 0) return whole;
+  const below = new Map<string | number, [Path, unknown][]>();
+  for (const [[step, ...rest], value] of values) {
+    if (step === undefined) return value;
+    if (below.get(step)?.push([rest, value]) === undefined) below.set(step, [[rest, value]]);
+  }
+  const partAt = (step: string | number): unknown =>
+    below.has(step) ? withValues(member(whole, step), below.get(step) ?? []) : member(whole, step);
+  if (isList(whole)) return whole.map((_, step) => partAt(step));
+  return fieldsFrom([...new Set([...namesIn(whole), ...(below.keys() as Iterable<string>)])], partAt);
 }
 
 /** Deep equality. The order of fields makes no difference, and an undefined field counts as missing. */
@@ -102,7 +160,9 @@ export function withoutDigits(value: unknown, numberOf: (text: string) => unknow
   if (value instanceof Digits) return numberOf(value.text);
   if (!isList(value) && !hasFields(value)) return value;
   let copy: object | undefined;
-  for (const [name, part] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
+    const part = (value as Fields)[name];
+    if (!isObject(part)) continue;
     const plain = withoutDigits(part, numberOf);
     if (!Object.is(plain, part)) Reflect.set((copy ??= isList(value) ? [...value] : { ...value }), name, plain);
   }

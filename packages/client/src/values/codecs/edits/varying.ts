@@ -5,7 +5,7 @@
 import { Recent } from "../../../base/recent.js";
 import type { Default, Show } from "./defaults.js";
 import type { Steps } from "./steps.js";
-import { isObject, same, valueAt } from "./trees.js";
+import { isObject, printOf, same, valueAt } from "./trees.js";
 
 /**
  * The most times that a schema is run to find out whether a field's default differs between runs, when that default is
@@ -62,4 +62,16 @@ function hasTime(value: unknown): boolean {
   if (typeof value === "number") return value >= TIME_MIN && value < Number.MAX_SAFE_INTEGER;
   if (typeof value === "string") return /\d{4}-\d\d-\d\d|\d\d?[./]\d\d?[./]\d{4}|\d:\d\d:\d\d|^\d{10,13}$/.test(value);
   return value instanceof Date || (isObject(value) && Object.values(value).some(hasTime));
+}
+
+const DAY_MS = 86_400_000;
+
+/**
+ * Whether a default is probably computed from the current time, such as a creation time or an expiry. This is stricter
+ * than `hasTime`, because a write may be refused for it.
+ */
+export function isNearNow(value: unknown): boolean {
+  const text = typeof value === "number" ? "" : printOf(value).replaceAll('"', "");
+  const times = typeof value === "number" ? [value, value * 1000] : [Date.parse(text)];
+  return times.some((ms) => ms > Date.now() - 2 * DAY_MS && ms < Date.now() + 400 * DAY_MS);
 }
