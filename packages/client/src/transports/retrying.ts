@@ -51,6 +51,11 @@ const ATTEMPT_MIN_MS = 1_000;
  * other clients' updates of the key.
  */
 const TURN_WAIT_MS = 1_500;
+/**
+ * During a burst, a request is retried for at most this long. It may repeat a commit whose outcome is unknown, and must
+ * end long before the cluster forgets that commit's idempotency key.
+ */
+const EXTENDED_MAX_MS = 60_000;
 
 /** The options of a request that the retry policy reads or sets. `attempt` and `ageMs` are only used by writes. */
 type Asked = CallOptions &
@@ -65,7 +70,7 @@ interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
   readonly begunMs: number;
-  readonly endMs: number;
+  endMs: number;
   /**
    * Whether the timeout is the default, and was not set by the program. An attempt may then exceed the timeout by the
    * time that a slow network takes, for example to connect or to transfer a large value.
@@ -259,6 +264,7 @@ export class RetryingTransport extends TransportAround {
       if (!(error instanceof KvorumError)) throw error;
       mayHaveArrived ||= error.effect === "unknown";
       const pauseMs = pauseAfter(error, attempt - 1);
+      if (!mayHaveArrived && call.endMs - now() - pauseMs < LEFT_MIN_MS) extendInBurst(call, options.queueMs);
       const leftMs = call.endMs - now() - pauseMs;
       if (error.code === "transaction-conflict") conflict = error;
       if (!isPassing(error)) throw said(error, mayHaveArrived, call);
@@ -302,6 +308,17 @@ export class RetryingTransport extends TransportAround {
       }
     }
   }
+}
+
+/**
+ * Starts a request's timeout anew if the cluster is only busy with this client's burst, and the request belongs to a call
+ * with more time (`queueMs`), such as a transaction. The burst would otherwise lose the calls that it has sent, while
+ * those that wait in its queue succeed.
+ */
+function extendInBurst(call: CallTime, queueMs: number | undefined): void {
+  if (queueMs === undefined || !call.window.isDraining(call.timeoutMs)) return;
+  const latestMs = call.begunMs + Math.min(queueMs, EXTENDED_MAX_MS);
+  call.endMs = Math.max(call.endMs, Math.min(latestMs, now() + call.timeoutMs));
 }
 
 function limitMs({ isDefault }: CallTime, leftMs: number): number {

@@ -1,7 +1,9 @@
 /** A client with too many calls lets them wait as long as their time allows. */
 import { beforeEach, expect, test, vi } from "vitest";
 import { CallWindow, type Bulk } from "../../src/base/waits/call-window.js";
+import { OverloadedError } from "../../src/base/errors.js";
 import { now } from "../../src/base/waits/time.js";
+import { RetryingTransport } from "../../src/transports/retrying.js";
 import { takeForReal } from "../fake-time.js";
 import { rejection } from "../rejection.js";
 
@@ -216,4 +218,22 @@ test("I2501: a client whose burst took long to begin does not take the word of a
   await vi.advanceTimersByTimeAsync(1_000);
   window.refusedInFlood(begunMs);
   expect(window.isFlooded).toBe(false);
+});
+
+test.each([
+  ["has a burst, until the transaction's", 3_000, true],
+  ["is alone, only until the request's", 0, false],
+])("I2501: a refused request of a transaction is retried, if its client %s timeout", async (_, others, isServed) => {
+  const startMs = performance.now();
+  const transact = async ([{ key }]: { key: string }[]): Promise<string> => {
+    await new Promise((resolve) => setTimeout(resolve, 2_000));
+    if (key === "unlucky" && performance.now() - startMs < 9_000) throw new OverloadedError("busy", 10);
+    return "served";
+  };
+  const transport = new RetryingTransport({ ...ends, transact, defaultTimeoutMs: 5_000 } as never);
+  const read = (key: string) =>
+    transport.transact([{ op: "get", bucket: "b", key }], { timeoutMs: 5_000, queueMs: 30_000 });
+  const ended = Promise.allSettled([read("unlucky"), ...Array.from({ length: others }, () => read("other"))]);
+  await vi.runAllTimersAsync();
+  expect((await ended).every(({ status }) => status === "fulfilled")).toBe(isServed);
 });

@@ -109,6 +109,8 @@ export class CallWindow {
    * counted, one large bulk call could fill that limit alone.
    */
   #uncounted = 0;
+  /** When a request was last served while new calls were queued, or the limit was lowered. */
+  #drainedAtMs = -Infinity;
   readonly #nextSteps = new Queue();
   readonly #newCalls = new Queue();
   readonly #watch = new FloodWatch();
@@ -125,6 +127,15 @@ export class CallWindow {
   /** Whether there is a flood, and far more requests are in flight than its limit allows. */
   get isCongested(): boolean {
     return this.isFlooded && this.#flood.isFarExceededBy(this.#running - this.#uncounted);
+  }
+
+  /**
+   * Whether the cluster is working off a burst: within the last `withinMs` it has served a request while calls were
+   * queued, and the queue does not grow. A request that fails then has met a busy cluster, and no outage or flood.
+   */
+  isDraining(withinMs: number): boolean {
+    const nowMs = now();
+    return nowMs - this.#drainedAtMs < withinMs && !this.#watch.isSuspected(nowMs);
   }
 
   /**
@@ -200,7 +211,8 @@ export class CallWindow {
     this.#running--;
     if (!this.#flood.isActive && this.#newCalls.first === undefined) return this.#admitNextSteps();
     const nowMs = now();
-    if (!wasServed) this.#watch.failed();
+    if (wasServed) this.#drainedAtMs = nowMs;
+    else this.#watch.failed();
     this.#flood.ended(nowMs, sinceMs, this.#running, hasFailed);
     this.#admitNextSteps();
     this.#admitNewCalls(nowMs);
