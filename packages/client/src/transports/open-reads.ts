@@ -7,15 +7,15 @@
  * includes what a called function does after its first `await`. So a put whose flow has no open read uses the latest
  * one of the whole client.
  */
-import { flowStorage } from "#platform";
+import { flowStorage, realTime } from "#platform";
 import { Recent } from "../base/recent.js";
-import { now } from "../base/waits/time.js";
 
 /** How long an open read counts for puts outside its flow. Most reads are never followed by a write. */
 const OPEN_MS = 10_000;
 const KEYS_MAX = 4_096;
 const STATES_OF_KEY_MAX = 64;
-const READS_OF_FLOW_MAX = 8;
+/** A flow remembers at least this many of its latest reads, and at most twice as many. */
+const READS_OF_FLOW = 8;
 
 /** The state of the client's own writes of a key. */
 export interface OwnState {
@@ -39,8 +39,14 @@ interface Read {
   stage: "pending" | "open" | "outdated" | "used";
 }
 
-/** The reads of the current flow, the latest first. */
-const flows = flowStorage<readonly Read[]>();
+/** The reads of a flow, the latest first. It is a linked list, so that a read need not copy those before it. */
+interface Flow {
+  readonly read: Read;
+  readonly before: Flow | undefined;
+  readonly length: number;
+}
+
+const flows = flowStorage<Flow>();
 
 export class OpenReads {
   /** For each key, its groups, the latest last. */
@@ -48,30 +54,29 @@ export class OpenReads {
 
   /** Notes a read of the key `name` that begins in `state`, and returns a promise with its outcome. */
   add<T>(name: string, state: OwnState, reading: Promise<T>): Promise<T> {
-    const group = this.#groupOf(name, state);
+    const groups = this.#groupsOf(name, state);
+    const group = groups.at(-1) as Group;
     const read: Read = { group, stage: "pending" };
-    const kept = [read];
-    for (const earlier of flows.getStore() ?? []) {
-      if (earlier.stage === "used") continue;
-      // This flow reads the key again after a write, so its next put does not rest on the earlier read. But a flow
-      // inherits the reads of the functions that it has started without awaiting them, and those may still write.
-      if (earlier.group !== group && this.#isOf(name, earlier)) close(earlier, "outdated");
-      else if (kept.length < READS_OF_FLOW_MAX) kept.push(earlier);
-    }
-    flows.enterWith(kept);
+    let flow = flows.getStore();
+    if (groups.length > 1 || flow?.length === 2 * READS_OF_FLOW) flow = this.#shortened(flow, group);
+    flows.enterWith(withRead(flow, read));
     return reading.then((result) => {
       read.stage = "open";
       group.count++;
-      group.lastMs = now();
+      group.lastMs = realTime.now();
       return result;
     });
   }
 
   /** Uses the latest open read of the key in the current flow, and returns the state in which it began. */
   useInFlow(name: string): OwnState | undefined {
-    const read = flows.getStore()?.find((each) => isUsable(each) && this.#isOf(name, each));
-    if (read !== undefined) close(read, "used");
-    return read?.group;
+    for (let flow = flows.getStore(); flow !== undefined; flow = flow.before) {
+      const { read } = flow;
+      if (!isUsable(read) || !this.#isOf(name, read)) continue;
+      close(read, "used");
+      return read.group;
+    }
+    return undefined;
   }
 
   /** Like {@link useInFlow}, but falls back on the client's latest open read of the key. */
@@ -79,7 +84,7 @@ export class OpenReads {
     const own = this.useInFlow(name);
     if (own !== undefined) return own;
     const group = this.#groups.get(name)?.findLast(({ count }) => count > 0);
-    if (group === undefined || now() - group.lastMs > OPEN_MS) return undefined;
+    if (group === undefined || realTime.now() - group.lastMs > OPEN_MS) return undefined;
     group.count--;
     return group;
   }
@@ -88,15 +93,32 @@ export class OpenReads {
     return group.name === name && group.owner === this;
   }
 
-  #groupOf(name: string, { revision, context }: OwnState): Group {
+  /** Returns the latest unused reads of a flow that now reads a key in `group`, except that key's reads of other groups. */
+  #shortened(whole: Flow | undefined, group: Group): Flow | undefined {
+    const kept: Read[] = [];
+    for (let flow = whole; flow !== undefined; flow = flow.before) {
+      const { read } = flow;
+      if (read.stage === "used") continue;
+      // This flow reads the key again after a write, so its next put does not rest on the earlier read. But a flow
+      // inherits the reads of the functions that it has started without awaiting them, and those may still write.
+      if (read.group !== group && this.#isOf(group.name, read)) close(read, "outdated");
+      else if (kept.length < READS_OF_FLOW) kept.push(read);
+    }
+    return kept.reduceRight<Flow | undefined>(withRead, undefined);
+  }
+
+  /** Returns the key's groups, of which the last is that of the given state. */
+  #groupsOf(name: string, { revision, context }: OwnState): readonly Group[] {
     const groups = this.#groups.get(name) ?? [];
     this.#groups.set(name, groups);
-    const last = groups.at(-1);
-    if (last?.revision === revision) return last;
-    const group = { revision, context, owner: this, name, count: 0, lastMs: 0 };
-    if (groups.push(group) > STATES_OF_KEY_MAX) groups.shift();
-    return group;
+    if (groups.at(-1)?.revision === revision) return groups;
+    if (groups.push({ revision, context, owner: this, name, count: 0, lastMs: 0 }) > STATES_OF_KEY_MAX) groups.shift();
+    return groups;
   }
+}
+
+function withRead(before: Flow | undefined, read: Read): Flow {
+  return { read, before, length: (before?.length ?? 0) + 1 };
 }
 
 function isUsable({ stage }: Read): boolean {
