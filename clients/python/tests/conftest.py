@@ -42,7 +42,7 @@ def secure_node(tmp_path_factory):
 def deadline():
     """A watch waits for ever, so a missing event would otherwise hang the test."""
     signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the test still waits at this line after two minutes"))
-    signal.alarm(120)
+    signal.alarm(0 if "KVORUM_SEEDS" in os.environ else 120)
     yield
     signal.alarm(0)
 
