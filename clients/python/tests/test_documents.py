@@ -217,6 +217,8 @@ def test_a_declaration_adds_and_never_changes(kv, name):
         later.put("k", {"a": 1})
     with fails("bad-parameter", r'\["/c"\], but has \["/a"\]'):
         list(later.find("i"))
+    with fails("bad-parameter", "no option 'lokal'"):
+        kv.documents(name, indexes={"i": {"paths": ["/a"], "lokal": True}})
     assert kv.configure(name, r=1)["merge"] == {"/a": "sum", "/b": "set", "/c": "sum"}
     with fails("kind-fixed", "ordered"):
         kv.documents(name, ordered=True).get("k")
