@@ -39,7 +39,7 @@ export { stepTo, takeApart } from "./merging/values/shapes.js";
 export { hasReceipt, withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
 export { namesOfPointer, pointerOf } from "./merging/values/paths.js";
-export { RuleCheck } from "./merging/write/rule-check.js";
+export { recordOfRepeat } from "./merging/write/repeated-creations.js";
 export { startIn } from "./merging/write/derived.js";
 export { changesOfWrite } from "./merging/record/earlier-values.js";
 export { recordOfWrite } from "./merging/write/recording.js";

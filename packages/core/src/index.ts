@@ -34,7 +34,6 @@ export { JsonNumber, compareDecimals } from "./merging/values/decimal.js";
 export { RESTORE_DISCARD } from "./merging/write/discards.js";
 export { RECORD_CHANGES } from "./merging/write/patching.js";
 export { recordChanges } from "./merging/write/recording.js";
-export { RuleCheck } from "./merging/write/rule-check.js";
 export * from "./merging/values/paths.js";
 export { inSameOrder, partsOf } from "./merging/values/shapes.js";
 export { MERGED_VALUE } from "./merging/write/value-check.js";

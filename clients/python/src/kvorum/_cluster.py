@@ -237,8 +237,6 @@ class Cluster:
         status = reply.response.status_code
         if status in request.expected:
             call.may_have_written |= request.writes and status < 300
-            for text in reply.response.headers.get_list("Kvorum-Warning"):
-                self.warn(text)
             return reply
         error = reply.error()
         # A proxy that responds itself may have passed the request on before it failed.

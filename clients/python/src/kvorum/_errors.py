@@ -64,7 +64,7 @@ class ConflictError(KvorumError):
 
 
 class KvorumWarning(UserWarning):
-    """A merge rule does not apply to a value, or the handler of a subscription has failed and will be called again."""
+    """The handler of a subscription has failed, and will be called again."""
 
 
 def bad_parameter(message: str) -> ValidationError:

@@ -429,7 +429,8 @@ class Keyspace[Found](ABC):
         if idempotency_key is not None:
             headers = {**headers, "Idempotency-Key": header_of(idempotency_key, "idempotency_key")}
         elif not (is_save and _READ_NAME.match(headers.get("Kvorum-Context", ""))):
-            headers = {**headers, "Idempotency-Key": uuid.uuid4().hex}
+            # The prefix tells the node that a second call of the program would come with another key.
+            headers = {**headers, "Idempotency-Key": ("unnamed:" if is_save else "") + uuid.uuid4().hex}
         await self._declaration.ensure(call, writes=True)
         if body is not None:
             await self._refuse_disputed(call, key, headers.get("Content-Type", ""), body)

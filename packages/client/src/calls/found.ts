@@ -3,11 +3,8 @@
  * latter has no `value` field, so that the compiler makes the program handle conflicts.
  */
 import type { Trace } from "@kvorum/core/client";
-import { warn } from "#platform";
 import { contextText } from "../base/results/context-text.js";
 import { KvorumError } from "../base/errors.js";
-import { shownKey } from "../base/key.js";
-import { listed, type Conflicted } from "../values/merging/conflicted.js";
 import type { Sibling } from "../base/results/read-result.js";
 import type { WriteResult } from "../port/request-options.js";
 import type { ExplainOptions } from "../options/buckets.js";
@@ -36,11 +33,6 @@ export interface Resolved<T> {
    * last of them does. If the resolver has chosen one version's value, that version's expiry applies.
    */
   readonly expires?: number;
-  /**
-   * The paths at which a change may be lost: the siblings differ there, and the built-in resolver `resolvers.fields()`
-   * chose one value without knowing which sibling had changed it. It is absent if there are none.
-   */
-  readonly guessed?: readonly string[];
   /**
    * The coordinator's report of which replicas it asked and how they responded, if the call had the option `explain`.
    */
@@ -72,26 +64,6 @@ export interface Written {
 export function foundValue<F extends object>(found: F, expires: number | undefined, trace: Trace | undefined): F {
   if (expires === undefined && trace === undefined) return found;
   return { ...found, ...(expires !== undefined && { expires }), ...(trace !== undefined && { trace }) };
-}
-
-const warnedBuckets = new Set<string>();
-
-/**
- * Adds the field `guessed` to a result, with the paths at which `resolvers.fields()` had to choose between siblings
- * without knowing which of them had made the change. It also warns of that, once for each bucket.
- */
-export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflicted<T>): Resolved<T> {
-  const { bucket } = trouble;
-  if (guessed.length === 0) return found;
-  if (warnedBuckets.size < warnedBuckets.add(bucket).size) {
-    warn(
-      "KVORUM_MERGE_GUESSED",
-      `resolvers.fields() has guessed at ${listed(guessed)} of ${shownKey(bucket, trouble)}, because the ` +
-        "versions do not record who changed it. A change may be lost: see the result's `guessed`, or use " +
-        "resolvers.threeWay(), which never guesses. (This warning is shown once per bucket.)",
-    );
-  }
-  return { ...found, guessed: guessed.map(({ path }) => path) };
 }
 
 /**

@@ -53,7 +53,6 @@ import { DeclaringTransport } from "../transports/declaring.js";
 import { OrderedKinds, OrderingTransport } from "../transports/ordering.js";
 import { OwnWritesTransport } from "../transports/own-writes.js";
 import { RetryingTransport } from "../transports/retrying.js";
-import { RuleWarningsTransport } from "../transports/rule-warnings.js";
 import { SessionTransport } from "../transports/session.js";
 import { TracedTransport } from "../port/trace.js";
 import { TrackingTransport } from "../transports/tracking.js";
@@ -474,7 +473,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
  * them), warn if a merge rule cannot apply to a written value, and retry failed requests.
  */
 export function stackOver(transport: Transport, timeoutMs?: number): Transport {
-  const inner = new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs)));
+  const inner = new OwnWritesTransport(new RetryingTransport(transport, timeoutMs));
   return new TrackingTransport(new TracedTransport(inner));
 }
 

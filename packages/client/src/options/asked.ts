@@ -4,7 +4,6 @@
  */
 import { contextBytes } from "../base/results/context-text.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../port/request-options.js";
-import { resolverRules } from "../values/merging/rules.js";
 import { msOf, secondsOf } from "../base/durations.js";
 import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, DeleteOptions, PutOptions, ReadOptions } from "./buckets.js";
@@ -100,7 +99,6 @@ export function writingOf(
     attempt: undefined,
     own: undefined,
     changes: undefined,
-    rules: bucket.resolve && resolverRules.get(bucket.resolve),
     group: undefined,
     isImpatient: undefined,
     limitMs: undefined,

@@ -15,7 +15,7 @@ import { CALLS, type CallName } from "./calls.js";
  * The other fields that a call's result with a `context` can have. A program may pass a result as the options of a
  * write, in order to use its `context`, and these fields are then not rejected as unknown options.
  */
-const RESULT_FIELDS = "value json questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
+const RESULT_FIELDS = "value json questions siblings expires trace key sort ok type deleted cursor".split(" ");
 
 /**
  * Whether `options` is really the result of an earlier call. Programs pass a result as the options of a write, in order

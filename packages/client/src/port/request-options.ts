@@ -2,7 +2,7 @@
  * The options and results of a transport's requests. They mirror the options of a bucket's calls, but durations are
  * plain numbers (seconds for `ttl`, otherwise milliseconds), and contexts are bytes.
  */
-import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
+import type { DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "./user-options.js";
 import type { QuorumReport, ReadResult } from "../base/results/read-result.js";
 import type { DrawnKey } from "./drawn-key.js";
@@ -158,11 +158,6 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    * comparison off.
    */
   readonly changes?: Uint8Array | undefined;
-  /**
-   * The merge rules from which the program's resolver, its function for merging siblings, was built. They are not sent.
-   * `RuleWarningsTransport` only warns if one cannot be applied to the written value, as `sum` cannot to a string.
-   */
-  readonly rules?: MergeRules | undefined;
   /**
    * Marks the write as a *touch*, which stores again what a read has found, to change its expiry or to replace siblings
    * by their merged value. A concurrent delete of the versions that were read removes the touch too. The value also

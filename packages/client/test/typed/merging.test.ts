@@ -1,5 +1,5 @@
 /** Three-way merging as a program meets it: I286, I287, I288. */
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { bytes, ConflictError, json, msgpack, resolvers, text, type Codec, type Resolver } from "@kvorum/client";
 import { checkResolver, siblingsOf } from "@kvorum/client/testing";
 import { z } from "zod";
@@ -232,22 +232,11 @@ describe("fields()", () => {
   test.each([
     ["without records", { settings: { changes: "off" } }],
     ["in MessagePack", { codec: msgpack<Fields>() }],
-  ])("answers as ever %s, but says where it guessed", async (_, options) => {
-    const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    onTestFinished(() => warned.mockRestore());
-    const { bucket } = await forked<Fields>(
-      order,
-      [
-        { ...paid, to: { a: 1 } },
-        { ...noted, to: { b: 2 } },
-      ],
-      { ...options, resolve },
-    );
-    for (const found of [await bucket.get("k"), await bucket.update("k", (old) => old!)]) {
-      expect(found?.value).toEqual({ ...noted, to: { b: 2 } });
-      expect(found?.guessed).toEqual(expect.arrayContaining(["/status", "/note"]));
-    }
-    expect(warned.mock.calls.filter(([words]) => String(words).includes("has guessed at"))).toHaveLength(1);
+  ])("does not guess %s, and names the remedy", async (_, options) => {
+    const { bucket } = await forked<Fields>(order, [paid, noted], { ...options, resolve });
+    const refusal = { code: "conflict", message: expect.stringContaining("a function for each such field") };
+    expect(await rejection(bucket.get("k"))).toMatchObject(refusal);
+    expect(await rejection(bucket.update("k", (old) => old!))).toMatchObject(refusal);
   });
 
   test("merges the program's fields, and not those of an envelope that its codec stores", async () => {
@@ -257,8 +246,9 @@ describe("fields()", () => {
       encode: (value) => inner.encode({ sealed: JSON.stringify(value) }),
       decode: async (stored, form) => JSON.parse((await inner.decode(stored, form)).sealed) as Fields,
     };
-    const { read } = await forked<Fields>({}, [{ a: 1 }, { b: 2 }], { codec, resolve });
-    expect(await read()).toEqual({ a: 1, b: 2 });
+    const { read } = await forked<Fields>({}, [{ a: 3, b: 2 }, { a: 1, b: 2 }], { codec, resolve });
+    const larger = resolvers.fields<Fields>({ rules: { a: (x, y) => Math.max(Number(x), Number(y)) } });
+    expect(await read(larger)).toEqual({ a: 3, b: 2 });
   });
 });
 

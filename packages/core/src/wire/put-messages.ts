@@ -85,6 +85,11 @@ export interface DocumentWrite {
    */
   readonly isImmediate?: boolean | undefined;
   /**
+   * True for a put whose read has found nothing, if neither that read nor the program has named the save. Its operation
+   * id then does not tell a resend by the program from another user's save (merging/write/repeated-creations.ts).
+   */
+  readonly isUnnamed?: boolean | undefined;
+  /**
    * The initial value, as JSON. If the key has no value, the owner computes an update's changes relative to this value,
    * or applies a patch to it.
    */
@@ -380,7 +385,9 @@ function writeDocument(writer: Writer, document: DocumentWrite): void {
   const state = read === READ_ON_REQUEST ? undefined : read;
   writeOneOf(writer, documentActions, document.action);
   writeQuorum(writer, document.r);
-  writeFlags(writer, document.hasLost === true, document.isImmediate === true, read === READ_ON_REQUEST);
+  // These two fields share a flag, because each is for another action.
+  const isMarked = (document.action === "put" ? document.isUnnamed : document.isImmediate) === true;
+  writeFlags(writer, document.hasLost === true, isMarked, read === READ_ON_REQUEST);
   writeFlags(
     writer,
     state !== undefined,
@@ -407,7 +414,8 @@ function readDocument(reader: Reader): DocumentWrite {
     action,
     r,
     hasLost: hasFlag(is, 0),
-    isImmediate: hasFlag(is, 1) ? true : undefined,
+    isImmediate: hasFlag(is, 1) && action !== "put" ? true : undefined,
+    isUnnamed: hasFlag(is, 1) && action === "put" ? true : undefined,
     read: hasFlag(has, 0) ? reader.blob() : hasFlag(is, 2) ? READ_ON_REQUEST : undefined,
     only: hasFlag(has, 1) ? reader.string() : undefined,
     initial: hasFlag(has, 2) ? reader.blob() : undefined,

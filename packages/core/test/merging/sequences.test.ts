@@ -93,7 +93,7 @@ describe("a list without ids", () => {
       ["one element alike", "B6 A5 C3 D2", "B6 A5 C3 D2 E1", ["B6 A5 C3 D2 E1"]],
       ["one element differently", "B6 A5 C3 D2", "B7 A5 C3 D2 E1", ["B6 A5 C3 D2 E1", "B7 A5 C3 D2 E1"]],
       ["all, beside a removal", "C9 B8 A7 D6", "A5 C3 D2", ["C9 B8 A7 D6", "C9 A7 D6"]],
-      ["the new end of a queue", "B4 C3 D2 A1", "B4 C3 D2 A0", ["B4 C3 D2 A1 A0"]],
+      ["the first to the end", "B4 C3 D2 A1", "B4 C3 D2 A0", ["B4 C3 D2 A1", "B4 C3 D2 A0"]],
     ])("%s", (_, one, other, results) => {
       const site = merged(ranking("A5 B4 C3 D2"), [[ranking(one)], [ranking(other)]]);
       expect(site.questions["/v"] ?? [site.value.v]).toEqual(results.map(ranking));

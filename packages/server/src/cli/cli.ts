@@ -151,12 +151,10 @@ export class Cli {
       options.url === undefined
         ? (url: string) => this.#otherMember(url, clusterOf(this.io.env, url), credentials)
         : undefined;
-    const onWarning = (text: string): void => this.warn(text);
     const http = new HttpClient(urlOf(this.io, options), {
       connections,
       silenceMs,
       findOther,
-      onWarning,
       ...credentials,
     });
     return new KvorumApi(http, this.#writer());

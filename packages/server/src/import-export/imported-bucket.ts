@@ -3,14 +3,11 @@
  * the bucket as eventually consistent, and does not check sort keys and merge rules before it writes. It then fails if
  * the input has settings to apply, and reports each key with siblings as failed.
  */
-import { nodeText } from "@kvorum/client/internal";
 import { notOrderedText } from "@kvorum/core/checks";
 import { isDeepStrictEqual } from "node:util";
-import { RuleCheck, type BucketChange, type BucketConfig } from "@kvorum/core";
+import { type BucketChange, type BucketConfig } from "@kvorum/core";
 import type { KvorumApi } from "../rest-client/api.js";
 import { messageOf } from "../terminal/exit.js";
-import type { LazyBody } from "../rest-client/messages.js";
-import type { SourceItem } from "./entry.js";
 
 export class ImportedBucket {
   isConsistent = false;
@@ -21,15 +18,12 @@ export class ImportedBucket {
    */
   #isKindKnown = false;
   #config: Promise<BucketConfig> | undefined;
-  #merging: Pick<BucketConfig, "merge" | "conflicts"> | undefined;
-  readonly #ruleCheck = new RuleCheck(nodeText);
 
   constructor(
     readonly api: KvorumApi,
     readonly name: string,
     readonly takesSettings: boolean,
     readonly onNote: (note: string) => void,
-    readonly onWarning: (text: string) => void,
   ) {}
 
   async learnKind(): Promise<void> {
@@ -50,30 +44,7 @@ export class ImportedBucket {
     return `has a sort key, and ${notOrderedText(this.name)}`;
   }
 
-  /**
-   * Warns if a merge rule of the bucket cannot apply to the item's value, once for each rule, and returns the item to
-   * import. If the value is a file that has not been read yet, the returned item makes that check when the file is
-   * read. A file that is large enough to be streamed is not checked.
-   */
-  checked(item: SourceItem): SourceItem {
-    const { entry } = item;
-    const merging = this.#merging;
-    if (entry === undefined || merging?.merge === undefined) return item;
-    const { value, contentType } = entry;
-    const check = <Body extends Uint8Array | LazyBody>(body: Body): Body => {
-      const written = () => (body instanceof Uint8Array ? { value: body, contentType } : undefined);
-      for (const { text, isNew } of this.#ruleCheck.warnings(this.name, merging, written))
-        if (isNew) this.onWarning(text);
-      return body;
-    };
-    if (typeof value === "function")
-      return { progress: item.progress, entry: { ...entry, value: async () => check(await value()) } };
-    check(value);
-    return item;
-  }
-
-  #learn({ consistency, ordered = false, merge, conflicts }: BucketConfig): void {
-    this.#merging = { merge, conflicts };
+  #learn({ consistency, ordered = false }: BucketConfig): void {
     this.isConsistent = consistency === "consistent";
     this.isOrdered = ordered;
     this.#isKindKnown = true;

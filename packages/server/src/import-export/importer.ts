@@ -119,8 +119,7 @@ async function* leftBy(
   for await (const items of source) {
     hasUnsorted ||= items.some(({ entry }) => entry !== undefined && entry.sort === undefined);
     let gathered = 0;
-    for (const given of items) {
-      const item = options.bucket?.checked(given) ?? given;
+    for (const item of items) {
       const { entry, settings } = item;
       if (settings !== undefined) await options.bucket?.configure(settings);
       const problem = entry?.sort === undefined ? undefined : options.bucket?.sortProblem(hasUnsorted);

@@ -36,8 +36,6 @@ export interface HttpClientOptions {
    * member, to which all further requests go, or with undefined if no other member responds.
    */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
-  /** Called for each `Kvorum-Warning` header of a response, except for that of a download. */
-  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 export class HttpClient {
@@ -52,7 +50,6 @@ export class HttpClient {
   readonly #agent: HttpAgent | HttpsAgent;
   readonly #request: typeof httpRequest;
   readonly #silenceMs: number;
-  readonly #onWarning: HttpClientOptions["onWarning"];
   /** The token and TLS settings. Callers also use them to connect to the members' peer ports. */
   readonly security: Pick<HttpClientOptions, "token" | "tls">;
   readonly #credentials: Readonly<Record<string, string>>;
@@ -63,12 +60,11 @@ export class HttpClient {
    */
   constructor(
     url: string,
-    { connections = 8, silenceMs = 30_000, token, tls, member, findOther, onWarning }: HttpClientOptions = {},
+    { connections = 8, silenceMs = 30_000, token, tls, member, findOther }: HttpClientOptions = {},
   ) {
     this.#target = targetOf(url);
     this.findOther = findOther;
     this.#member = member;
-    this.#onWarning = onWarning;
     const secure = this.url.startsWith("https:");
     // `node:https` is loaded only when it is needed, because loading it would slow down the start of every command.
     const https = secure ? process.getBuiltinModule("node:https") : undefined;
@@ -167,8 +163,6 @@ export class HttpClient {
             // as when it refuses it. The server would read the next request as that body, so the connection cannot be
             // reused.
             if (!outgoing.writableFinished) outgoing.destroy();
-            if ("kvorum-warning" in incoming.headers)
-              for (const text of incoming.headersDistinct["kvorum-warning"] ?? []) this.#onWarning?.(text);
             const reply = { status: incoming.statusCode ?? 0, headers: flat(incoming), body };
             if (isForeign(request, reply)) reject(foreignError(this.url, request, reply));
             else resolve(reply);

@@ -62,6 +62,12 @@ export function readNameIn(context: unknown): string | undefined {
   return typeof context === "string" ? NAME.exec(context)?.[0] : undefined;
 }
 
+/** The context with another name of the same kind. A context without a name is returned unchanged. */
+export function withNewReadName<C>(context: C): C | string {
+  const name = readNameIn(context);
+  return name === undefined ? context : newReadName(name[0] as ReadKind) + (withoutReadName(context) as string);
+}
+
 /**
  * Removes the random prefix that the client puts before a document's context to tell one read from another. What
  * remains is the same for all reads of one version. Anything without such a prefix is returned unchanged.

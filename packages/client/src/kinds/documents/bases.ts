@@ -10,6 +10,7 @@ import type { Codec } from "../../values/codecs/codec.js";
 import { same } from "../../values/codecs/edits/trees.js";
 import { aidsOf, schemaOf } from "../../values/codecs/merge-aids.js";
 import { ValidationError } from "../../base/errors.js";
+import { withNewReadName } from "../../base/results/read-names.js";
 import { utf8 } from "#platform";
 import type { BaseOption, SaveBase } from "../../options/documents.js";
 
@@ -18,14 +19,17 @@ import type { BaseOption, SaveBase } from "../../options/documents.js";
  * needs the value as it was before the program edited it, so this attaches the value's JSON (`bytes`). The JSON is kept
  * in a non-enumerable method `toJSON`, so the program sees no extra field, but a copy made by `JSON.stringify` has it
  * as the field `json`. That field is left out if a schema hides or changes a part of the stored value, or is
- * asynchronous.
+ * asynchronous, or if `bytes` is undefined.
+ *
+ * A server may hand one read to many users, so each copy gets a read name of its own (I2652).
  */
-export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array): R {
-  const json = textOf(bytes);
+export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array | undefined): R {
+  const json = bytes && textOf(bytes);
   return Object.defineProperty(result, "toJSON", {
     configurable: true,
     value(this: R): R {
-      return isShownAsStored(codec, json) ? { ...this, json } : { ...this };
+      const copy = { ...this, context: withNewReadName(this.context) };
+      return json !== undefined && isShownAsStored(codec, json) ? { ...copy, json } : copy;
     },
   });
 }
@@ -56,7 +60,8 @@ export function followedBy(
   if ("context" in options) throw new ValidationError("bad-parameter", "pass base or context, but not both");
   const base: (SaveBase & { toJSON?(): SaveBase }) | null | undefined = options.base;
   if (base === undefined || base === null) return { context: null };
-  const { context, json } = (base.toJSON?.() ?? base) as { context?: unknown; json?: unknown };
+  const { context } = base as { context?: unknown };
+  const { json } = (base.toJSON?.() ?? base) as { json?: unknown };
   if (typeof context !== "string")
     throw new ValidationError("bad-parameter", "base is what get or put returned, or a JSON copy of it, not its value");
   return { context, json: typeof json === "string" && isShownAsStored(codec, json) ? utf8(json) : undefined };

@@ -3,7 +3,14 @@
  * them with concurrent writes, so they need not wait in the client's queue of updates. The exception is a patch of a
  * document with a schema, which the client normally applies itself, as an update.
  */
-import { parsePatch, patchRulesProblem, saveIdOf } from "@kvorum/core/client";
+import {
+  parsePatch,
+  patchRulesProblem,
+  peekContext,
+  recordOfRepeat,
+  saveIdOf,
+  type MergeVersion,
+} from "@kvorum/core/client";
 import { writingOf } from "../../options/asked.js";
 import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, startOr, type Typed } from "../plain/checked-patch.js";
 import { tell, writtenOf, type Written } from "../../calls/found.js";
@@ -21,6 +28,7 @@ import { KvorumError, ValidationError } from "../../base/errors.js";
 import { clusterKeyOf, type Key } from "../../base/key.js";
 import { recall } from "../../values/merging/memory.js";
 import { recentRead, recordOfCreation, rememberState } from "../../values/merging/recent-reads.js";
+import { MERGING } from "../../values/merging/conflicted.js";
 import { NO_RULES } from "../../values/merging/rules.js";
 import {
   BASE_NEEDED,
@@ -30,6 +38,7 @@ import {
   readNameIn,
   withoutReadName,
 } from "../../base/results/read-names.js";
+import { contextBytes } from "../../base/results/context-text.js";
 import type { ReadResult } from "../../base/results/read-result.js";
 import type { UpdateLines } from "../../calls/updating/update-line.js";
 import { inTime, type Deadline } from "../../base/waits/deadline.js";
@@ -38,7 +47,7 @@ import { checkDecision, storedAnswers, type Answered } from "./checked-answers.j
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import type { DecideOptions, Document, SaveOptions } from "../../options/documents.js";
 import { deleting } from "../../calls/own-deletes.js";
-import type { DocumentSteps, Edit } from "./steps.js";
+import { inDoubt, type DocumentSteps, type Edit } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
 const LIST_START = /* @__PURE__ */ "[".charCodeAt(0);
@@ -194,8 +203,8 @@ export class Editing<T> {
 
   /**
    * Writes a document that the caller has found missing, so the write replaces no version. It first reads from any one
-   * replica, only to learn the bucket's merge rules, which the change record needs. If the value may contain a list, it
-   * also reads after the write, to cache the new version for the next put.
+   * replica, to learn the bucket's merge rules, which the change record needs. Without a `name`, the write may be a
+   * resend that nothing identifies, so it is put in conflict with an equal version (I2651).
    */
   async #create(
     given: T,
@@ -215,15 +224,26 @@ export class Editing<T> {
     const readAny = (): Promise<ReadResult | undefined> =>
       this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
     const read = await readAny();
-    const writing = writingOf({ ...options, context: null }, steps.options, JSON_TYPE);
-    writing.operationId = operationId;
-    writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, name, initial);
-    writing.timeoutMs = deadline.left("write");
-    const written = writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
+    const content = { value, contentType: JSON_TYPE };
+    const send = async (context: string | null, changes: Uint8Array | undefined): Promise<Written> => {
+      const writing = writingOf({ ...options, context }, steps.options, JSON_TYPE);
+      writing.operationId = operationId;
+      writing.changes = changes;
+      writing.timeoutMs = deadline.left("write");
+      return writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
+    };
+    const asRepeat = (others: readonly MergeVersion[] = []): Uint8Array | undefined =>
+      name === undefined ? recordOfRepeat(others, content, MERGING.text) : undefined;
+    const repeat = asRepeat(read?.versions);
+    let written = await send(null, repeat ?? (read && recordOfCreation(read, content, name, initial)));
     // If the value may contain a list, read the new version and remember it. The next put with this context sends that
     // version along, in case the owner lacks it. Without the version, an edit of the list would conflict with every
     // concurrent edit of that list.
-    const after = value.includes(LIST_START) ? await readAny() : undefined;
+    const after = value.includes(LIST_START) || written.siblings > 1 ? await readAny() : undefined;
+    // An equal save may also have arrived between the first read and the write.
+    const own = peekContext(MERGING.text, contextBytes(written.context))?.vector;
+    const late = repeat ? undefined : asRepeat(after?.versions.filter(({ dot }) => own?.covers(dot) === false));
+    if (late !== undefined) written = await send(written.context, late).catch(inDoubt);
     if (after?.contextText === written.context) rememberState(written.context, after);
     return asBase({ ...written, context: newReadName(readKinds.value) + written.context }, steps.codec, value);
   }
@@ -258,7 +278,7 @@ export class Editing<T> {
     const name = newReadName(done.context === context ? readKinds.unstored : readKinds.value);
     const next = draft ? draftContext(done.context, { ...draft, seen, written: bytes }) : done.context;
     const result = { ...done, context: name + next };
-    return only === undefined ? asBase(result, steps.codec, bytes) : result;
+    return asBase(result, steps.codec, only === undefined ? bytes : undefined);
   }
 
   get #hasSchema(): boolean {

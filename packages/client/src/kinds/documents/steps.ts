@@ -254,6 +254,6 @@ export class DocumentSteps<T> implements Target<T> {
  * of the result. That request may have had no effect, but the write may have been applied, so the program must not be
  * told that nothing was written.
  */
-function inDoubt(error: unknown): never {
+export function inDoubt(error: unknown): never {
   throw Object.defineProperty(error, "effect", { value: "unknown" });
 }

@@ -137,5 +137,5 @@ export function documentOf<T>(codec: Codec<T>, value: T, view: View, trace: Trac
     view.expires,
     trace,
   );
-  return view.only === undefined ? asBase(found, codec, view.bytes) : found;
+  return asBase(found, codec, view.only === undefined ? view.bytes : undefined);
 }

@@ -208,9 +208,7 @@ export class BucketUpdate<T> implements Target<T>, Requests {
         if (own !== written) call.versions.remember(basis);
         const siblings = call === this ? Math.max(1, read.siblings.length) : 1;
         const kept = call.asked.ttl === undefined ? call.#expires : undefined;
-        const found = foundValue({ value, context: seen, siblings }, kept, trace);
-        const guessed = call.current?.found.guessed;
-        return guessed === undefined ? found : { ...found, guessed };
+        return foundValue({ value, context: seen, siblings }, kept, trace);
       },
     };
   }

@@ -24,7 +24,7 @@ import type { Transport } from "../../port/transport.js";
 import { after } from "../../base/waits/after.js";
 import type { Deadline } from "../../base/waits/deadline.js";
 import { NO_OPTIONS, readingOf, writingOf } from "../../options/asked.js";
-import { foundSiblings, foundValue, withGuesses, type Resolved, type Siblings } from "../../calls/found.js";
+import { foundSiblings, foundValue, type Resolved, type Siblings } from "../../calls/found.js";
 import { contentTypeOf, isStoredForm, ownTypeOf, sourcesOf, type Stored } from "../../options/kept.js";
 import type { BucketOptions, PutOptions, ReadOptions } from "../../options/buckets.js";
 import { encodedAfter, rememberSiblings, rememberSource, sourceOf } from "../../calls/sources.js";
@@ -200,12 +200,7 @@ export class Versions<T> {
       basis !== undefined && isJsonOrText(contentType)
         ? recordOf(basis, { value, contentType }, intent, writing.idempotencyKey)
         : undefined;
-    const sent = this.transport.put(
-      this.name,
-      key,
-      value,
-      changes === undefined ? writing : { ...writing, changes, rules: basis?.rules },
-    );
+    const sent = this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
     if (!this.hasSchema) return sent;
     return sent.then((done) => {
       rememberWritten(contextText(done.context), value);
@@ -255,7 +250,7 @@ export class Versions<T> {
           const found = foundValue({ value, context, siblings: siblings.length }, lastExpiry(sources), read.trace);
           const stored = sources.length === 1 ? sources[0]?.stored : conflicted.merged;
           rememberSiblings(this.codec, read, stored?.value, value);
-          return { found: withGuesses(found, conflicted), sources, stored };
+          return { found, sources, stored };
         },
       ),
     );

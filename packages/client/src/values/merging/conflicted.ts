@@ -28,11 +28,6 @@ const reads = new WeakMap<object, Conflicted<unknown>>();
 
 export class Conflicted<T> {
   /**
-   * Set by the resolver `fields()`: the paths at which it had to guess, because it could not know which writer changed
-   * what. The client warns about them, and lists them in the read's result.
-   */
-  guessed: readonly OpenPath[] = [];
-  /**
    * Set by the resolver `fields()` when it leaves a conflict to a person: the paths that it could not merge, and the
    * rest of the value. They are passed on in the program's ConflictError.
    */

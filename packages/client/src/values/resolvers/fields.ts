@@ -29,11 +29,14 @@ export interface FieldsOptions<T> {
   /**
    * What happens to a field in conflict that has no function in the option `rules`. `newest` (the default) takes the
    * newest value, and the others are lost. `refuse` throws a ConflictError that names the fields, so that a person can
-   * resolve them. With either choice, a top-level field is kept if the siblings that have it agree on its value, and it
-   * is not known whether it was added or removed.
+   * resolve them. With either choice, the resolver throws if it is not known which writer has changed the field.
    */
   readonly otherwise?: "newest" | "refuse";
 }
+
+const UNRECORDED =
+  ", and no change record says which writer changed what. Store JSON and keep change records, or give fields() a " +
+  "function for each such field, or use resolvers.lww()";
 
 type Rule = (a: unknown, b: unknown) => unknown;
 
@@ -66,17 +69,22 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
   function mergeFields(siblings: readonly Sibling<T>[], fits: (merge: Merge) => boolean): T {
     const answered = new Map<string, OpenPath>();
     const decide = (open: OpenPath): Held | undefined => {
-      if (otherwise === "refuse" && !ruled.has(fieldOf(open)) && !isOnlyMissing(open)) return undefined;
+      const isRuled = ruled.has(fieldOf(open));
+      // The newest value may be one that its writer has merely left alone. And the program's function cannot tell an
+      // added field from a removed one.
+      const isGuess = open.kind === "unknown" && (!isRuled || open.candidates.some(({ value }) => value === undefined));
+      if (isGuess || (otherwise === "refuse" && !isRuled)) return undefined;
       answered.set(open.path, open);
-      return newestAt(open);
+      // A value wins over a removal, even a newer one.
+      return open.candidates.findLast(({ value }) => value !== undefined);
     };
     const merge = mergeSiblings(siblings, { decide, fits });
     if (merge.open.length > 0) {
       if (merge.read !== undefined) merge.read.unmerged = merge.unmerged();
-      throw new Undecided(`the siblings differ in ${quoted(new Set(merge.open.map(fieldOf)))}`);
+      const advice = merge.open.some(({ kind }) => kind === "unknown") ? UNRECORDED : "";
+      throw new Undecided(`the siblings differ in ${quoted(new Set(merge.open.map(fieldOf)))}${advice}`);
     }
     const opens = [...answered.values()];
-    if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
     const merged = fieldsOf(merge.value());
     // The program's function for a field should also be called if several siblings have changed a text, or a list
     // without IDs, in that field. The merge above combines such changes line by line or element by element, and reports
@@ -105,24 +113,6 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
 
 function fieldOf({ steps: [field] }: OpenPath): string {
   return typeof field === "string" ? field : "";
-}
-
-/**
- * Whether a conflict is about a top-level field, and consists only in some siblings lacking that field. The other
- * siblings agree on its value, and it is not known whether the field was added or removed. Such a field is kept even
- * with `otherwise: "refuse"`.
- */
-function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
-  return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
-}
-
-/**
- * Chooses the newest of the conflicting values at a path. A value wins over a removal, even a newer one. The exception
- * is a nested path, such as `/address/city`, if it is not known which sibling changed it. There the newest sibling wins
- * even if it lacks the path, so that the object around it is not a mixture of several siblings.
- */
-function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
-  return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
 }
 
 /**

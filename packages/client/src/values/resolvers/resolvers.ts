@@ -63,9 +63,8 @@ export const resolvers = {
    * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: with your function for the field, or
    * by default by taking the newest value (see {@link FieldsOptions}).
    *
-   * If it is not known which writer changed a field, the resolver has to guess. It keeps a field that only some
-   * siblings have, and treats different values as a conflict. The client then warns, once for each bucket, and lists
-   * those paths in `guessed` of the read's result.
+   * If it is not known which writer changed a field, as without change records or in MessagePack, the resolver does not
+   * guess. It calls your function for the field if all siblings have the field, and otherwise throws a ConflictError.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
     return fieldsResolver(options);

@@ -15,7 +15,8 @@ import { ARRIVED, noteOf, PLACED, UNNAMED } from "../record/intents.js";
 import { coversAll, type Marks } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import { eachEntry, type ChangeNode, type PathEntry } from "../record/record.js";
-import { isJsonList, isJsonNumber, sameJson } from "../values/json.js";
+import { hasCounter } from "../sequences/groups.js";
+import { isJsonList, isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { asksAbout } from "../values/rules.js";
 import type { Level, MergePath, Side } from "./merge-path.js";
 
@@ -53,15 +54,30 @@ export function byChanges(path: MergePath, sides: readonly Side[]): Side[][] {
   const groups = new Map<string, Side[]>();
   const changes = sides.map((side) => (asksAbout(path.trail.rules.rule) ? changesOf(path, side, sides) : []));
   const isNoteKnown = changes.some(({ length }) => length > 0);
+  // A save that may be a resend is in conflict with the version that it may repeat (write/repeated-creations.ts).
+  const mayBeRepeated = path.way === undefined && sides.some(({ at }) => carriedBy(at.node?.entry)?.isEqual);
   for (const [place, side] of sides.entries()) {
     const own = changes[place] as string[];
-    const name = own.length === 0 && isNoteKnown && hasLostNote(side, sides) ? dotsOf(side.at.marks) : own.join();
+    const isInDoubt =
+      own.length === 0 && (mayBeRepeated || hasCounted(path, side, sides) || (isNoteKnown && hasLostNote(side, sides)));
+    const name = isInDoubt ? dotsOf(side.at.marks) : own.join();
     groups.set(name, [...(groups.get(name) ?? []), side]);
   }
   const assigning = groups.get("") ?? [];
   groups.delete("");
   const [first = [], ...others] = groups.values();
   return [[...assigning, ...first], ...others];
+}
+
+/**
+ * Whether the side has changed or created a list of counters that is merged as one value, such as `[1, 0]` under the rule
+ * `sum`, and some other side has not seen that. Two such changes are two votes, even if their results are equal (I2653).
+ */
+export function hasCounted({ trail }: MergePath, { at: { value, entry } }: Side, sides: readonly Side[]): boolean {
+  if (!isJsonList(value) || entry.provenance !== undefined || !trail.rules.has("sum")) return false;
+  const counts = (element: Json): boolean => !sameJson(element, 0) && hasCounter(element, trail.rules.below("*"));
+  const isChange = entry.isExact && entry.earlier[0]?.kept.kind !== "open";
+  return isChange && !isSeen(entry.marks, sides) && value.some(counts);
 }
 
 /** Names the additions and computations behind a side's value that some other side has not seen. */

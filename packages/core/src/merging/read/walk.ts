@@ -18,7 +18,7 @@ import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
 import { haveOtherIds } from "./derived-values.js";
 import { carriedAncestor } from "./earlier.js";
-import { byChanges, mayHideChanges, partsInDoubt } from "./equal-changes.js";
+import { byChanges, hasCounted, mayHideChanges, partsInDoubt } from "./equal-changes.js";
 import { isJsonList, isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
@@ -230,7 +230,7 @@ export class Walk {
   #mergeEqual(contest: Contest, judge: Judge, sequences: readonly SequenceGroup<Side>[]): Outcome {
     const { path, sides } = contest;
     const value = sides[0]?.at.value;
-    if (!mayHideChanges(sides)) return this.#take(path, sides);
+    if (!mayHideChanges(sides) && !sides.some((side) => hasCounted(path, side, sides))) return this.#take(path, sides);
     const left = isJsonList(value) ? this.#mergeSequences(contest, sequences) : sides;
     if (left.some(({ at }) => !sameJson(at.value, value))) return this.#applyRuleOrAsk(path, sides, judge, left);
     const groups = byChanges(path, left);

@@ -129,7 +129,7 @@ export function mergedSides<S extends Sided>(
   });
 }
 
-function hasCounter(value: Json, rules: RulesAt): boolean {
+export function hasCounter(value: Json, rules: RulesAt): boolean {
   if (isJsonNumber(value)) return rules.rule === "sum";
   const parts = isJsonList(value) || isJsonObject(value) ? Object.entries<Json>(value as never) : [];
   return parts.some(([name, part]) => hasCounter(part, rules.below(name)));

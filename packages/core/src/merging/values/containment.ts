@@ -57,6 +57,11 @@ export function hasEveryChange(...texts: Texts): boolean {
   return hasDifferences(...tokensOf(texts, WORDS, SYMBOLS));
 }
 
+/** Whether both are strings, and `text` has each of the words of `part`, which has at least one. */
+export function hasAllWords(text: Json | undefined, part: Json | undefined): boolean {
+  return typeof text === "string" && typeof part === "string" && part.match(WORDS) !== null && hasWords("", part, text);
+}
+
 function tokensOf(texts: Texts, ...patterns: RegExp[]): [Counts, Counts, Counts] {
   return texts.map((text) => countsOf(patterns.flatMap((each) => text.match(each) ?? []))) as never;
 }

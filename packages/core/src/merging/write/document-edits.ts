@@ -41,6 +41,7 @@ import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
 import type { OpenPath, Start } from "../types.js";
 import { bytesOfText, contentOf } from "../record/contents.js";
+import { recordOfRepeat } from "./repeated-creations.js";
 import { checkJson } from "./value-check.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 import { areCarried } from "../read/waiting.js";
@@ -51,6 +52,8 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly contentType: string;
   readonly ifAbsent: boolean;
   readonly ifExists?: boolean | undefined;
+  /** Set for a put after a read that found nothing, if its resend could not be told from another user's save. */
+  readonly isUnnamed?: boolean | undefined;
   /** The dot of one sibling, if the write changes only that sibling, and not the merge of all of them. */
   readonly only?: string | undefined;
   /** The default document, as JSON, that the write edits or patches if the key has no value. */
@@ -227,6 +230,9 @@ class Editor {
       seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context) && first === undefined);
     const expiry = isBlind ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
+    const repeat = argument.isUnnamed === true ? recordOfRepeat(versions, written, this.#options.text) : undefined;
+    if (repeat !== undefined)
+      return ok([{ ...written, ...expiry, changes: repeat, writer: argument.writer, replaces: seen.context }]);
     const base = this.#seenBase() ?? this.#baseWithRivals();
     const unreached = base === undefined ? unreachedRead(this.input, seen.context) : undefined;
     if (unreached !== undefined) return unreached;

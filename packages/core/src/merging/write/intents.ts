@@ -100,7 +100,7 @@ class Notes {
     } else if ((old.value ?? null) === null) {
       this.#noteCreated(trail, node, next as Json, entry);
       if (this.#startsCount(trail, next as Json) && !this.#hasArrived(trail.step)) this.#noteComputed(node);
-    } else if (this.options.intent === "compute" && asksAbout(trail.rules.rule)) {
+    } else if ((this.options.intent === "compute" || trail.rules.has("sum")) && asksAbout(trail.rules.rule)) {
       if (computationOf(old.value, next as Json, trail.rules, this.options) !== 0) this.#noteComputed(node);
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Decides whether a client may write a JSON value: it must be within the limits, have the types that its merge rules need, and
+ * Decides whether a client may write a JSON value: it must be within the limits, fit its merge rules (I1480), and
  * match its bucket's schema (I1781, decision 113).
  *
  * Valid writes can merge into an invalid value, as when two sales of the last item give -1. So an edit may keep a violation
@@ -14,13 +14,23 @@ import { contentOf } from "../record/contents.js";
 import type { MergeVersion } from "../types.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
 import { namesOfPointer, pointerOf } from "../values/paths.js";
-import { isKeyedRule, mergeRuleText, RulesAt, traitsOf, type MergeRule, type MergeRules } from "../values/rules.js";
+import {
+  isKeyedRule,
+  isWholeRule,
+  mergeRuleText,
+  RulesAt,
+  traitsOf,
+  type MergeRule,
+  type MergeRules,
+} from "../values/rules.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { showValues } from "../read/document.js";
 
 /** What a bucket demands of its values. `schema` is JSON text. */
 export interface Demands {
   readonly rules: MergeRules;
+  /** Whether the last write wins in the bucket, so that it applies no rule. */
+  readonly isLww?: boolean | undefined;
   readonly schema?: string | undefined;
 }
 
@@ -41,7 +51,10 @@ export function checkValue(
   primitives: Primitives,
   found?: () => readonly (Written | undefined)[],
 ): Outcome<undefined> {
-  if (demands.schema === undefined && !mediaTypeOf(written.contentType).endsWith("json")) return VALID;
+  const type = mediaTypeOf(written.contentType);
+  if (type.endsWith("msgpack") && Object.values(demands.rules).includes("sum"))
+    return refusalFor([{ path: "", message: "is not JSON, which the bucket's merge rule sum needs: store JSON" }]);
+  if (demands.schema === undefined && !type.endsWith("json")) return VALID;
   const content = contentOf({ value: written.value, contentType: "application/json" }, primitives.text);
   if (content.kind === "bytes") return refusalFor([{ path: "", message: content.reason }]);
   return checkJson(content, demands, primitives, found);
@@ -74,8 +87,9 @@ export const MERGED_VALUE: Computation<{ versions: readonly MergeVersion[]; rule
     },
   };
 
-function violationsOf({ value, source }: Parsed, { rules, schema }: Demands, { schemas }: Primitives): Violation[] {
-  const violations = [...hugeNumbersIn(source), ...mistyped(value, rules)];
+function violationsOf({ value, source }: Parsed, demands: Demands, { schemas }: Primitives): Violation[] {
+  const { schema } = demands;
+  const violations = [...hugeNumbersIn(source), ...againstRules(value, demands)];
   if (schema === undefined) return violations;
   if (schemas === undefined) return [{ path: "", message: "cannot be checked, because this node has no validator" }];
   return violations.concat(schemas.violationsOf(schema, source.replace(/^\ufeff/, "")));
@@ -126,34 +140,57 @@ const HAS_TYPE: Record<string, (value: Json) => boolean> = {
   "an array": isJsonList,
 };
 const ANY_ELEMENT = { id: null };
+const IN_ONE_VALUE = "it is inside a value with the rule whole or set: drop one of the rules";
+const IN_LWW = 'the bucket merges nothing: set "conflicts" to siblings, or drop the rule';
 
-/** A path that is missing or null has no type, because its field may be optional. */
-function mistyped(whole: Json, rules: MergeRules): Violation[] {
+/**
+ * Finds the parts of a value that have the wrong type for their rule, and those at which a merge would ignore a rule and
+ * give a wrong result. A path that is missing or null violates nothing, because its field may be optional.
+ */
+function againstRules(whole: Json, { rules, isLww }: Demands): Violation[] {
   const violations: Violation[] = [];
   for (const [pointer, rule] of Object.entries(rules)) {
+    if (isLww === true && rule !== "sum") continue;
     const needed = isKeyedRule(rule) ? "an array" : traitsOf(rule)?.needs;
-    const hasType = needed && HAS_TYPE[needed];
-    if (!hasType) continue;
     const names = namesOfPointer(pointer) ?? [];
     const path: string[] = [];
-    const visit = (value: Json | undefined, at: RulesAt): void => {
+    const refuse = (why: string): void => {
+      const message = `cannot have the merge rule ${mergeRuleText(rule)} of ${pointer}, because ${why}`;
+      violations.push({ path: pointerOf(path), message, kind: message });
+    };
+    /** `obstacle` says why a merge does not look into the value that encloses this one. */
+    const visit = (value: Json | undefined, at: RulesAt, obstacle: string | undefined): void => {
       if (value === undefined || value === null) return;
       const name = names[path.length];
       if (name === undefined) {
-        if (hasType(value) || at.rule !== rule || isForDeeperRules(value, pointer, rules)) return;
-        violations.push(mistypedAt(path, value, needed, rule));
-      } else if (isJsonList(value) ? name === "*" : isJsonObject(value)) {
+        if (obstacle !== undefined && rule === "sum" && isJsonNumber(value)) return refuse(obstacle);
+        if (isLww === true || needed === undefined || HAS_TYPE[needed]?.(value) !== false) return;
+        if (at.rule === rule && !isForDeeperRules(value, pointer, rules))
+          violations.push(mistypedAt(path, value, needed, rule));
+      } else if (isJsonList(value) && name !== "*") {
+        if (value.length > 0 && namesElement(names, path.length)) refuse("only * names the elements of an array");
+      } else if (isJsonList(value) || isJsonObject(value)) {
+        const isOne = isWholeRule(at.rule) || (at.rule === "set" && isJsonList(value));
+        const inner = obstacle ?? (isOne ? IN_ONE_VALUE : undefined);
         const parts = value as Record<string, Json>;
         for (const each of name === "*" ? Object.keys(parts) : Object.hasOwn(parts, name) ? [name] : []) {
           path.push(each);
-          visit(parts[each], at.below(isJsonList(value) ? ANY_ELEMENT : each));
+          visit(parts[each], at.below(isJsonList(value) ? ANY_ELEMENT : each), inner);
           path.pop();
         }
       }
     };
-    visit(whole, RulesAt.root(rules));
+    visit(whole, RulesAt.root(rules), isLww === true ? IN_LWW : undefined);
   }
   return violations;
+}
+
+/**
+ * Whether a rule's path means an element of the array that it meets after `depth` names. A path with a `*` before that
+ * may be meant for objects, and reach an array by accident, unless its name looks like an index or an ID.
+ */
+function namesElement(names: readonly string[], depth: number): boolean {
+  return !names.slice(0, depth).includes("*") || /^\d+$|=/.test(names[depth] as string);
 }
 
 /** With the rules `/*` and `/*\/count`, a member may be a counter, or an object that has one. */

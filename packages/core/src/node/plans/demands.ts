@@ -7,9 +7,8 @@ import { enforcedText } from "../api/schema-setting.js";
 
 const NO_RULES = {};
 
-/** A last-write-wins bucket applies no merge rules, so they demand no types there. */
 export function demandsOf({ merge = NO_RULES, conflicts, schema }: BucketConfig): Demands {
-  return { rules: conflicts === "lww" ? NO_RULES : merge, schema: schema && enforcedText(schema) };
+  return { rules: merge, isLww: conflicts === "lww", schema: schema && enforcedText(schema) };
 }
 
 /** A bucket without a schema or merge rules stores any bytes. */

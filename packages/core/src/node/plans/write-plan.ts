@@ -127,6 +127,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       contentType,
       ifAbsent,
       ifExists: command.ifMatch === "any",
+      isUnnamed: document.isUnnamed,
       ttlSeconds,
       expiresAtMs,
       writer,

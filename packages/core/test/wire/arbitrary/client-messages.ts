@@ -142,18 +142,22 @@ export const clientMessages = {
         touch: optional(bytes()),
         patch: optional(fc.record({ r: quorum })),
         document: optional(
-          fc.record({
-            action: fc.constantFrom(...documentActions),
-            r: quorum,
-            read: optional(fc.oneof(bytes(), fc.constant(READ_ON_REQUEST))),
-            hasLost: fc.boolean(),
-            isImmediate: optional(fc.constant(true)),
-            only: optional(fc.string()),
-            initial: optional(bytes()),
-            start: optional(bytes()),
-            base: optional(bytes()),
-            attempt: optional(fc.constantFrom("first", "unknown")),
-          }),
+          fc
+            .record({
+              action: fc.constantFrom(...documentActions),
+              r: quorum,
+              read: optional(fc.oneof(bytes(), fc.constant(READ_ON_REQUEST))),
+              hasLost: fc.boolean(),
+              isImmediate: optional(fc.constant(true)),
+              only: optional(fc.string()),
+              initial: optional(bytes()),
+              start: optional(bytes()),
+              base: optional(bytes()),
+              attempt: optional(fc.constantFrom("first", "unknown")),
+            })
+            .map((each) =>
+              each.action === "put" ? { ...each, isImmediate: undefined, isUnnamed: each.isImmediate } : each,
+            ),
         ),
         resultBytesMax: optional(u32),
         hops: byte7,

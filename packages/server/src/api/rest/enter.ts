@@ -31,7 +31,7 @@ const CORS: CorsRules = {
   requestHeaders:
     "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID",
   answerHeaders:
-    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Kvorum-Warning, Retry-After, WWW-Authenticate, X-Request-Id",
+    "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Retry-After, WWW-Authenticate, X-Request-Id",
 };
 
 /**

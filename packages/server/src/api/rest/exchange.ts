@@ -15,7 +15,7 @@ import {
   type Needs,
   type TokenAdmin,
 } from "@kvorum/core";
-import type { NodeApi, Primitives, Reply, RuleCheck } from "@kvorum/core";
+import type { NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../network/http/context.js";
 import { HttpExchange } from "../../network/http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../values/json-pieces.js";
@@ -71,7 +71,6 @@ export interface RestContext extends HttpContext {
   readonly node: NodeApi;
   readonly metrics: NodeMetrics;
   readonly primitives: Primitives;
-  readonly ruleCheck: RuleCheck;
   readonly access: AccessControl & TokenAdmin;
   /** The watch requests whose event streams are open. Their number is limited. */
   readonly watching: Set<Exchange>;

@@ -3,7 +3,7 @@
  * `application/problem+json` (RFC 9457).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { CERTIFICATE_TOPIC, openAccess, RuleCheck } from "@kvorum/core";
+import { CERTIFICATE_TOPIC, openAccess } from "@kvorum/core";
 import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import type { HttpContext } from "../../network/http/context.js";
 import type { HttpApi } from "../../network/http/server.js";
@@ -104,7 +104,6 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     primitives,
     access,
     events,
-    ruleCheck: new RuleCheck(primitives.text, () => clock.monotonicMs()),
     describe: () => openApiDocument(operations),
     watching: new Set(),
     updateAttempts: new UpdateAttempts(),

@@ -297,13 +297,7 @@ async function runImport(
   source: Source,
   options: ImportCommandOptions,
 ): Promise<ExitCode> {
-  const imported = new ImportedBucket(
-    api,
-    bucket,
-    options.settings,
-    (note) => cli.say(note),
-    (text) => cli.warn(text),
-  );
+  const imported = new ImportedBucket(api, bucket, options.settings, (note) => cli.say(note));
   await imported.learnKind();
   if (imported.isConsistent && options.blind === true)
     throw usageError(

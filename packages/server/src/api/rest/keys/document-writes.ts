@@ -83,9 +83,18 @@ export function documentPut(
       start,
       attempt,
       hasLost: Boolean(quorum.lostForMs),
+      isUnnamed: !rebase && isUnnamed(headers),
     } as const;
     return { value, contentType: isSave ? "application/json" : documentTypeOf(contentType), document };
   };
+}
+
+/**
+ * Whether a put follows a read that found nothing, and neither that read nor the program has named it. A client library
+ * marks an idempotency key that it has made up for its own retries with a prefix.
+ */
+function isUnnamed({ context, readName, idempotencyKey }: Write["headers"]): boolean {
+  return context === "nothing" && readName === undefined && (idempotencyKey?.startsWith("unnamed:") ?? true);
 }
 
 /**

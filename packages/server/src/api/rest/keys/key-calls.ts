@@ -11,7 +11,6 @@ import type { QuorumParameters } from "../parameters.js";
 import type { Problem } from "../problem.js";
 import type { Conditions } from "./conditions.js";
 import { namedContext, namedRead } from "./named-reads.js";
-import { warnOfRules } from "./rule-warnings.js";
 import type { WriteHeaders } from "./write-headers.js";
 
 /** What a request says about a write apart from its value: the key, the headers, the conditions and the quorum. */
@@ -59,7 +58,7 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
 
 export function writing(
   exchange: Exchange,
-  { bucket, id, headers, conditions, quorum }: Write,
+  { id, headers, conditions, quorum }: Write,
   what: Written,
 ): NodeCall<PutDone> {
   const { value, contentType, ttlSeconds, expiresAtMs } = what;
@@ -125,7 +124,6 @@ export function writing(
   });
   return (reply) =>
     node.put(asked, command, (outcome) => {
-      if (outcome.ok) warnOfRules(exchange, bucket, what, outcome.value);
       if (outcome.ok)
         return reply(quorum.siblings === "document" ? ok(namedWrite(exchange.api, write, outcome.value)) : outcome);
       const { failure } = outcome;

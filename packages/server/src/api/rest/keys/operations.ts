@@ -32,7 +32,6 @@ const tagged = { ...causal, ETag: parameters.entityTagHeader };
 const written = {
   ...tagged,
   "Kvorum-Siblings": parameters.writtenSiblingsHeader,
-  "Kvorum-Warning": parameters.warningHeader,
 };
 const found = {
   ...tagged,

@@ -424,12 +424,6 @@ export const questionsHeader: Header = {
   schema: { type: "integer", minimum: 0 },
 };
 
-export const warningHeader: Header = {
-  description:
-    "A merge rule of the bucket that does not apply to the written value, with the reason. The value is stored",
-  schema: { type: "string" },
-};
-
 export const writtenSiblingsHeader: Header = {
   description:
     "The number of versions that the coordinator now stores; more than 1 means that there were concurrent writes",
