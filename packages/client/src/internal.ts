@@ -44,3 +44,4 @@ export { schemaValidator } from "./values/json-schema/validator.js";
 export { mergeText, textHunks, type TextHunk } from "./values/merging/text.js";
 export { NodeEndedError, untilAnswered } from "./base/retryable.js";
 export { onEnd, pause } from "./base/waits/aborts.js";
+export { Recent } from "./base/recent.js";

@@ -261,7 +261,8 @@ class Cluster:
                 request.method,
                 node + request.path + ("?" + "&".join(pairs) if pairs else ""),
                 # With Kvorum-Path, the node notices if a proxy has rewritten the path into that of another key.
-                headers={**self._headers, "Kvorum-Path": request.path, **request.headers},
+                # Only this client knows whether a program's model accepts a merge, so it writes that back itself.
+                headers={**self._headers, "Kvorum-Path": request.path, "Prefer": "write-back=false", **request.headers},
                 content=request.body,
                 extensions={"timeout": timeouts},
             )

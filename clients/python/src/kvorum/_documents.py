@@ -1,10 +1,11 @@
 """JSON documents, whose concurrent changes the nodes merge."""
 
+import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header
+from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header, segment_of
 from ._cluster import Call, Cluster, Request
 from ._conflicts import conflicts_in
 from ._declaration import Declaration
@@ -21,6 +22,10 @@ _AS_DOCUMENT = {"siblings": "document"}
 _JSON_TYPE = "application/json"
 # A context begins with a name that each read has for itself.
 _READ_NAME_LENGTH = 24
+# In seconds: how long a write-back may delay its call, and when the same versions get another one.
+_WRITE_BACK_TIMEOUT = 2.0
+_WRITE_BACK_AGAIN = 30.0
+_WRITTEN_BACK_MAX = 1_000
 
 _Edit = Callable[[str | None, View | None], Awaitable[tuple[str | None, str]]]
 """Takes the JSON to start from, and the view of the document if there is one. Returns what `Plain.edit` does."""
@@ -47,6 +52,7 @@ class Documents(Keyspace[Document]):
     ) -> None:
         super().__init__(cluster, name, declaration, model, r, w)
         self._initial = None if initial is None else model.write(initial, "initial")
+        self._written_back: dict[str, float] = {}
 
     async def get(self, key: str, *, timeout: Duration | None = None) -> Document | None:
         """Returns None if the key has no value. A conflict never makes it fail.
@@ -67,6 +73,8 @@ class Documents(Keyspace[Document]):
                     text = reply.body.decode()
                     context, expires = headers.get("Kvorum-Context", ""), headers.get("Kvorum-Expires")
                     value = self._model.read(text)
+                    if headers.get("Kvorum-Siblings", "1") != "1":
+                        await self._write_back(*self._names(key), context)
                     return Document(
                         *self._names(key), value, context, text, [], expires=int(expires) if expires else None
                     )
@@ -110,6 +118,11 @@ class Documents(Keyspace[Document]):
             reply = await self._write(
                 call, "PUT", key, headers, body, query=query, idempotency_key=idempotency_key, is_save=True
             )
+            answer = reply.response.headers
+            if answer.get("Kvorum-Siblings", "1") != "1" and answer.get("Kvorum-Questions") == "0":
+                # The save has met another write. A read checks their merge against the model, and writes it back.
+                with suppress(KvorumError):
+                    await self.get(key, timeout=call.left() / 2)
             following = context_with(reply.response.headers["Kvorum-Context"], only)
             return Snapshot(*self._names(key), self._model.read(text), following, text)
 
@@ -353,7 +366,23 @@ class Documents(Keyspace[Document]):
         view = view_of(item, self._model)
         value = self._model.read(view.json) if isinstance(self._model, Model) else item["merged"]
         context = context_with(item.get("context") or "", view.only)
+        if len(item["siblings"]) > 1 and not view.conflicts:
+            await self._write_back(item["key"], item.get("sort"), context)
         return Document(item["key"], item.get("sort"), value, context, view.json, view.conflicts, **extras_in(item))
+
+    async def _write_back(self, key: str, sort: str | None, context: str) -> None:
+        """Has the versions of a read stored as one, so that what one has removed is gone. The token may forbid that."""
+        versions, now = context[_READ_NAME_LENGTH:], time.monotonic()
+        if now < self._written_back.get(versions, 0.0):
+            return
+        if len(self._written_back) >= _WRITTEN_BACK_MAX:
+            self._written_back.clear()
+        self._written_back[versions] = now + _WRITE_BACK_AGAIN
+        path = f"/v1/kv/{self._bucket}/{segment_of(key, 'the key')}"
+        query = {"sort": sort, "r": self._r, "w": self._w, "touch": "true", **_AS_DOCUMENT}
+        with suppress(KvorumError), self._cluster.call(_WRITE_BACK_TIMEOUT, is_next_step=True) as call:
+            request = Request("PATCH", path, query, context_header(context), expected=(200, 204), writes=True)
+            await self._cluster.request(call, request)
 
 
 def _save(value: str, base: str | None, shown: str | None) -> tuple[dict[str, str], bytes]:

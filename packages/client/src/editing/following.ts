@@ -9,6 +9,7 @@ import { LocalData } from "./offline/local-data.js";
 import { ReadResult } from "../base/results/read-result.js";
 import { Age } from "../base/waits/time.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
+import { writeBackLater } from "../kinds/documents/write-backs.js";
 import { Watching } from "./watching.js";
 
 export class Following {
@@ -85,6 +86,7 @@ export class Following {
     const age = new Age();
     const read = await this.steps.read(this.key, options, this.steps.deadline(options));
     LocalData.of(this.steps.transport)?.device.noteReached();
+    writeBackLater(this.steps, this.key, read);
     // If one of the key's own replicas has responded, the read need not be repeated: the document's watch will report
     // any write that reaches this replica later. A response from fallbacks alone may be out of date, so `isStale` then
     // asks for another read.

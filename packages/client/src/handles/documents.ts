@@ -71,6 +71,7 @@ import type {
   SaveOptions,
 } from "../options/documents.js";
 import { DocumentSteps } from "../kinds/documents/steps.js";
+import { writeBackLater } from "../kinds/documents/write-backs.js";
 import { DocumentRequests } from "../kinds/documents/update-requests.js";
 
 /**
@@ -114,6 +115,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return this.#call("get", key, options, async ({ steps, key, deadline }, each) => {
       const read = await steps.read(key, each, deadline);
       tell(each, read.trace);
+      writeBackLater(steps, key, read);
       return steps.foundOf(read, deadline);
     });
   }
@@ -311,7 +313,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     for await (const conflict of conflictsOf(this.#steps.transport, this.name, each, true)) {
       const found = await this.get(conflict, each).catch((error: unknown) => unreadable.add(conflict, error));
       if (found === undefined || found.questions.length === 0) continue;
-      yield { ...itemKeyOf(conflict), ...found };
+      yield Object.assign(found, itemKeyOf(conflict));
       if (--left === 0) break;
     }
     unreadable.throwIfAny();
@@ -323,7 +325,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
     checkOptions(taken("documents.watch", options));
-    yield* watchOf(this.#sourceFor(options), options);
+    yield* watchOf(this.#sourceFor(options, true), options);
   }
 
   /**
@@ -332,7 +334,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    */
   async subscribe(name: string, handler: ChangeHandler<Document<T>>, options: SubscribeOptions = {}): Promise<void> {
     checkOptions(taken("documents.subscribe", options));
-    await subscribeTo(this.#sourceFor({}), name, handler, options);
+    await subscribeTo(this.#sourceFor({}, true), name, handler, options);
   }
 
   /**
@@ -415,14 +417,18 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     yield* findOf<Document<T>, Names>(this.#sourceFor(options), index, key, { ...options, timeout, r });
   }
 
-  #sourceFor(options: CallOptions): ValueSource<Document<T>> {
+  /** `isOfEvents`: every watcher gets the same versions, so they leave the write-back to the writer and to readers. */
+  #sourceFor(options: CallOptions, isOfEvents = false): ValueSource<Document<T>> {
     const steps = this.#steps;
     const { name: bucket, transport } = steps;
     return {
       bucket,
       transport,
       consistent: false,
-      foundOf: (_, read) => steps.foundOf(read, steps.deadline(options)),
+      foundOf(key, read) {
+        if (!isOfEvents) writeBackLater(steps, key, read);
+        return steps.foundOf(read, steps.deadline(options));
+      },
     };
   }
 

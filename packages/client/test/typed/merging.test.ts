@@ -246,7 +246,14 @@ describe("fields()", () => {
       encode: (value) => inner.encode({ sealed: JSON.stringify(value) }),
       decode: async (stored, form) => JSON.parse((await inner.decode(stored, form)).sealed) as Fields,
     };
-    const { read } = await forked<Fields>({}, [{ a: 3, b: 2 }, { a: 1, b: 2 }], { codec, resolve });
+    const { read } = await forked<Fields>(
+      {},
+      [
+        { a: 3, b: 2 },
+        { a: 1, b: 2 },
+      ],
+      { codec, resolve },
+    );
     const larger = resolvers.fields<Fields>({ rules: { a: (x, y) => Math.max(Number(x), Number(y)) } });
     expect(await read(larger)).toEqual({ a: 3, b: 2 });
   });
@@ -364,9 +371,9 @@ describe("lww()", () => {
   test("finds nothing when the newer edit has expired, although a document still has it", async () => {
     const { kv, bucket, read } = await forked<Fields>(order, [], { resolve });
     const documents = kv.documents<Fields>(bucket.name);
-    const { context } = (await documents.get("k"))!;
-    await documents.put("k", { ...order, note: "x" }, { context, idempotencyKey: "stays" });
-    await documents.put("k", paid, { context, idempotencyKey: "ends", expires: Date.now() + 1 });
+    const { context } = (await bucket.get("k"))!;
+    await bucket.put("k", { ...order, note: "x" }, { context, idempotencyKey: "stays" });
+    await bucket.put("k", paid, { context, idempotencyKey: "ends", expires: Date.now() + 1 });
     await expect.poll(() => read()).toBeUndefined();
     expect((await documents.get("k"))?.value).toEqual({ ...paid, note: "x" });
   });

@@ -41,5 +41,8 @@ test.each<[string, Parameters<typeof bucketWith>[0], unknown]>([
 
 test("MessagePack is refused in a bucket with counters", async () => {
   const bucket = kv.bucket(await bucketWith({ merge: { "/n": "sum" } }), { codec: msgpack() });
-  await expect(bucket.put("k", { n: 1 })).rejects.toMatchObject({ code: "bad-value", message: expect.stringContaining("store JSON") });
+  await expect(bucket.put("k", { n: 1 })).rejects.toMatchObject({
+    code: "bad-value",
+    message: expect.stringContaining("store JSON"),
+  });
 });

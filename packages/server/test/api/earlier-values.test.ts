@@ -1,5 +1,5 @@
 /**
- * Random writes replace and remove recognizable values. No byte that a reader then receives has one (I1775). That no
+ * Random writes, also concurrent and repeated ones, replace and remove recognizable values. No byte that a reader then receives has one (I1775). That no
  * hash of one is sent either is tested in core's readers-states.test.ts.
  */
 import { mkdtemp, rm } from "node:fs/promises";
@@ -27,6 +27,7 @@ afterAll(async () => {
   await rm(data, { recursive: true, force: true });
 });
 
+type Held = { value?: unknown };
 type Person = Record<string, unknown> & { key: string };
 
 /** Also finds them in base64, as HTTP and exports have change records. */
@@ -75,6 +76,7 @@ class Writes {
     const secret = this.#secret;
     return {
       key: this.key,
+      lasting: secret(),
       salary: secret(),
       health: { diagnosis: secret(), [secret()]: true },
       tags: [secret(), secret()],
@@ -88,7 +90,7 @@ class Writes {
     const field = this.#rng.pick(["salary", "health", "tags", "visits", "phones", "notes"]);
     const { [field]: value, ...others } = person;
     const fresh = this.#fresh()[field];
-    const shortened = Array.isArray(value) ? value.slice(1) : typeof value === "string" ? value.slice(12) : {};
+    const shortened = Array.isArray(value) ? value.slice(1) : typeof value === "string" ? value.slice(12) : value && {};
     const grown = Array.isArray(value) ? [...(fresh as unknown[]), ...value] : fresh;
     return this.#rng.pick([
       others,
@@ -127,15 +129,36 @@ class Writes {
       },
       race,
       race,
+      async () => {
+        await race();
+        await people.put(item, edited, { base: read });
+      },
+      async () => {
+        await race();
+        await this.settle();
+      },
+      async () => {
+        await people.patch(item, { views: this.#secrets });
+        await people.put(item, edited, { base: read });
+      },
+      async () => {
+        await people.patch(item, { views: this.#secrets });
+        for (let times = 0; times < 2; times++)
+          await send("PUT", "&siblings=document", edited, { "kvorum-context": read.context });
+      },
     ])();
   }
 
-  /** Ends all conflicts, and returns the secrets that the document still has. */
+  /** Resolves the conflicts, and returns the secrets that the document still has. Its reads write nothing back. */
   async settle(): Promise<Set<string>> {
     const people = writer.documents<Person>("people");
-    const value = { ...((await people.get(this.#item))?.value ?? this.#fresh()), shown: this.#secret() };
-    await people.put(this.#item, value);
-    return secretsIn(JSON.stringify(value));
+    const headers = { accept: "application/vnd.kvorum+json", prefer: "write-back=false" };
+    const answer = await fetch(`${url}/v1/kv/people/${this.key}?sort=s&siblings=document`, { headers });
+    const { merged, paths } = await answer.json();
+    if (answer.status === 404) await people.put(this.#item, this.#fresh());
+    else if (paths.length === 0) return secretsIn(JSON.stringify(merged));
+    else await people.decide(this.#item, { [paths[0].path]: this.#rng.pick<Held>(paths[0].candidates).value });
+    return this.settle();
   }
 }
 

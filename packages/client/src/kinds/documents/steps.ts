@@ -28,8 +28,10 @@ import type { Transport } from "../../port/transport.js";
 import type { Held, Initial, Target } from "../../calls/updating/target.js";
 import { after } from "../../base/waits/after.js";
 import { Deadline, inTime } from "../../base/waits/deadline.js";
+import { now } from "../../base/waits/time.js";
 import type { Document } from "../../options/documents.js";
 import { documentOf, valueIn, viewOf, type View } from "./view.js";
+import { writeBack, writeBackLater } from "./write-backs.js";
 
 /**
  * The bytes of a frame that are reserved for the small fields of a document's write, such as its key and context. The
@@ -151,6 +153,7 @@ export class DocumentSteps<T> implements Target<T> {
     writing.mayGrow = deadline.mayGrow;
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
+    if (done.after.siblings.length > 1) await this.writeBack(key, done.after, deadline);
     const context = contextText(done.context);
     // If the owner has applied a put's changes to a newer document, no stored version has the caller's value, and the
     // put returns the context that it was given. That context still stands for the earlier read, so return here, and do
@@ -162,6 +165,11 @@ export class DocumentSteps<T> implements Target<T> {
     if (action === "put" || action === "update")
       rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);
     return done;
+  }
+
+  /** Stores the key's versions after a write as one. That takes at most half of the time that the call has left. */
+  writeBack(key: Key, after: ReadResult, { endMs }: Deadline): Promise<void> {
+    return writeBack(this, key, after, (endMs - now()) / 2);
   }
 
   /**
@@ -200,7 +208,9 @@ export class DocumentSteps<T> implements Target<T> {
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
     writing.changes = recordOfCreation(from.read, { value, contentType }, idempotencyKey);
     const done = await this.transport.put(this.name, key, value, writing);
-    return { ...done, after: await this.read(key, {}, this.deadline({})).catch(inDoubt) };
+    const after = await this.read(key, {}, this.deadline({})).catch(inDoubt);
+    writeBackLater(this, key, after);
+    return { ...done, after };
   }
 
   /**

@@ -21,6 +21,7 @@ import { EMPTY_CONTEXT, hasFoundNothing, type CausalContext } from "../../versio
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
 import { racedAmong } from "../../versions/reading/conflict.js";
+import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { compareAge, isExpired, type Sibling } from "../../versions/sibling.js";
 import { VersionVector } from "../../versions/version-vector.js";
 import { applyAnswers, type Answer } from "../values/answers.js";
@@ -93,6 +94,9 @@ const JSON_TYPE = "application/json";
  * existing ones first.
  */
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
+
+/** Two concurrent creations with one TTL expire within this time of each other, and so can become one version. */
+const SAME_EXPIRY_MS = 1_000;
 
 /** The options for a put without a context, which overwrites the document's counters and resolves all its conflicts. */
 const REPLACING = { isBlind: true, hasNoContext: true, intent: "assign", decides: (): boolean => true } as const;
@@ -280,7 +284,8 @@ class Editor {
   }
 
   touch(): Versions {
-    const { versions, argument } = this.input;
+    const { versions, argument, seen } = this.input;
+    if (seen !== undefined) return ok(seen.versions === versions ? this.#writtenBack() : []);
     const values = valuesOf(versions);
     const bases =
       argument.only === undefined ? [this.#baseOf(versions)] : values.sort(compareAge).map((each) => exactly([each]));
@@ -289,6 +294,22 @@ class Editor {
       return shown === undefined ? [] : this.#rewrite(base, shown);
     });
     return made.length === 0 && values.length > 0 ? NO_DOCUMENT : ok(made.map((each) => ({ ...each, isTouch: true })));
+  }
+
+  /**
+   * A touch with a context is a write-back: its caller has read exactly the present versions, and accepts their merge.
+   * They become one version, unless that would hide something or change when it expires (I2654, decision 120).
+   */
+  #writtenBack(): NewVersion[] {
+    const { versions } = this.input;
+    const values = valuesOf(versions);
+    const base = this.#baseOf(versions);
+    if (values.length < 2 || base.replaces !== undefined || racedAmong(versions).length > 0) return [];
+    const ends = withSharedExpiry(values).map(({ expiresAtMs = Number.MAX_VALUE }) => expiresAtMs);
+    if (Math.max(...ends) - Math.min(...ends) > SAME_EXPIRY_MS) return [];
+    const shown = this.#show(versions);
+    if (shown === undefined || shown.questions.length > 0 || !this.#check(shown.value, shown.bytes, []).ok) return [];
+    return this.#rewrite(base, shown).map((each) => ({ ...each, isTouch: true }));
   }
 
   /**

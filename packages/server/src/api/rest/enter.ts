@@ -29,7 +29,7 @@ const TARGET_SHOWN = 200;
 const CORS: CorsRules = {
   methods: "GET, HEAD, PUT, PATCH, POST, DELETE",
   requestHeaders:
-    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID",
+    "Accept, Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Kvorum-Attempt, Kvorum-Changes, Kvorum-Context, Kvorum-Expires, Kvorum-TTL, Kvorum-Writer, Last-Event-ID, Prefer",
   answerHeaders:
     "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Retry-After, WWW-Authenticate, X-Request-Id",
 };

@@ -15,7 +15,7 @@ import {
   type Needs,
   type TokenAdmin,
 } from "@kvorum/core";
-import type { NodeApi, Primitives, Reply } from "@kvorum/core";
+import type { Got, NodeApi, Primitives, Reply } from "@kvorum/core";
 import type { HttpContext } from "../../network/http/context.js";
 import { HttpExchange } from "../../network/http/exchange.js";
 import { joining, jsonPieces, type Pieces } from "../../values/json-pieces.js";
@@ -75,6 +75,10 @@ export interface RestContext extends HttpContext {
   /** The watch requests whose event streams are open. Their number is limited. */
   readonly watching: Set<Exchange>;
   readonly updateAttempts: UpdateAttempts;
+  readonly writeBacks: {
+    afterWrite(exchange: Exchange, id: Uint8Array, got: Got, timeoutMs: number): Promise<void> | undefined;
+    afterRead(exchange: Exchange, id: Uint8Array, got: Got): void;
+  };
   readonly saves: Saves;
   /** Builds the OpenAPI document. */
   describe(): object;

@@ -16,6 +16,7 @@ import { STATED_TOPIC } from "../../dynamodb/catalog/unprovided.js";
 import { enter, type RouteFacts } from "./enter.js";
 import { Events } from "./events.js";
 import type { RestContext, Exchange } from "./exchange.js";
+import { WriteBacks } from "./keys/write-backs.js";
 import { UpdateAttempts } from "./keys/update-attempts.js";
 import { liveDocuments } from "./console/live-documents.js";
 import type { Usage } from "../../observability/metrics/usage.js";
@@ -107,6 +108,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     describe: () => openApiDocument(operations),
     watching: new Set(),
     updateAttempts: new UpdateAttempts(),
+    writeBacks: new WriteBacks(),
     saves: new Saves(),
     snapshots,
     tables: options.tables,

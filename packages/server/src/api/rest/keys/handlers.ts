@@ -89,14 +89,14 @@ export function patch(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Handles `PATCH ?touch=true`, which changes only the value's expiry. The body is ignored. */
+/** Handles `PATCH ?touch=true`, which changes only the value's expiry, or with a context is a write-back. The body is ignored. */
 function touch(exchange: Exchange, write: NamedWrite): void {
   const { headers } = exchange.request;
-  refuseContext(headers);
-  const what = { value: new Uint8Array(), contentType: "application/json", ...expiryOf(headers) };
-  if (what.ttlSeconds === undefined && what.expiresAtMs === undefined)
-    throw new ProblemError("bad-parameter", "touch=true needs the header Kvorum-TTL or Kvorum-Expires");
   const { siblings, r } = write.quorum;
+  const what = { value: new Uint8Array(), contentType: "application/json", ...expiryOf(headers) };
+  if (what.ttlSeconds !== undefined || what.expiresAtMs !== undefined) refuseContext(headers);
+  else if (siblings !== "document" || write.headers.readName === undefined)
+    throw new ProblemError("bad-parameter", "touch=true needs the header Kvorum-TTL or Kvorum-Expires");
   if (siblings === "document")
     submitDocument(exchange, write.names, write, { ...what, document: { action: "touch", r } });
   else if (isRegister(write.id)) submit(exchange, write, { ...what, keepsValue: true });

@@ -52,6 +52,9 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
       // this node has no trace of the key.
       const lacksContext = outcome.ok && outcome.value.context.length === 0 && !local && !isRegister(id);
       const read = lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome;
+      // An update writes the merge anyway, and would lose against a write-back.
+      if (outcome.ok && quorum.siblings === "document" && !local && lostForMs === undefined)
+        exchange.api.writeBacks.afterRead(exchange, id, outcome.value);
       reply(read.ok && quorum.siblings === "document" ? ok(namedRead(exchange.api, read.value)) : read);
     });
 }
@@ -124,8 +127,13 @@ export function writing(
   });
   return (reply) =>
     node.put(asked, command, (outcome) => {
-      if (outcome.ok)
-        return reply(quorum.siblings === "document" ? ok(namedWrite(exchange.api, write, outcome.value)) : outcome);
+      if (outcome.ok && quorum.siblings !== "document") return reply(outcome);
+      if (outcome.ok) {
+        const { after } = outcome.value;
+        const done = ok(namedWrite(exchange.api, write, outcome.value));
+        const writingBack = after && exchange.api.writeBacks.afterWrite(exchange, id, after, timeoutMs);
+        return writingBack ? void writingBack.then(() => reply(done)) : reply(done);
+      }
       const { failure } = outcome;
       // With `If-Match: *`, the node may report a key without a value as `not-found`. That is a failed precondition,
       // which gets 412 in every kind of bucket (RFC 9110 §13.1.1).

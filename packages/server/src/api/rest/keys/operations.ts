@@ -56,7 +56,7 @@ const orEnvelope = (name: "ExplainedWrite" | "Problem", type = "application/json
 const decisionContext: parameters.Parameter = {
   name: "Kvorum-Context",
   in: "header",
-  description: "Only when resolving conflicts: the causal context of the read that returned them",
+  description: "Only when resolving conflicts, or for a write-back with touch=true: the causal context of the read",
   schema: { type: "string" },
 };
 

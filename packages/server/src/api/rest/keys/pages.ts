@@ -35,7 +35,10 @@ export function answerPage(
 ): void {
   const { primitives, tables } = exchange.api;
   const cursors = flag(query, "cursors", false) ? page.items.map(cursorBehind) : undefined;
-  if (form === "document") page = { ...page, items: page.items.map((item) => withNamedRead(exchange.api, item)) };
+  if (form === "document") {
+    for (const { id, got } of page.items) exchange.api.writeBacks.afterRead(exchange, id, got);
+    page = { ...page, items: page.items.map((item) => withNamedRead(exchange.api, item)) };
+  }
   const send = (merged?: readonly Partial<MergedFields>[]): void =>
     exchange.sendPieces(200, pageJson(primitives, name, page, merged, cursors));
   if (form !== undefined) return exchange.awaits(mergedPage(exchange, bucket, page, form), send);

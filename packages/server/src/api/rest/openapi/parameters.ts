@@ -216,7 +216,7 @@ export const only = query(
 );
 export const touch = query(
   "touch",
-  "Change only the expiry of a document or of a consistent value, to that in Kvorum-TTL or Kvorum-Expires. The body is ignored",
+  "Change only the expiry of a document or of a consistent value, to that in Kvorum-TTL or Kvorum-Expires. With the Kvorum-Context of a read instead, store the merge of its versions as one. The body is ignored",
   { type: "boolean", default: false },
 );
 export const restore = query(
