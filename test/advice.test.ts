@@ -27,7 +27,6 @@ const HARMLESS: readonly (readonly [file: string, part: string, why: string])[] 
   ["cluster/plan.tsx", "even if writes are lost", "the label of a choice, below the node's own warning"],
   ["cluster/plan.tsx", "const flag", "the command for that choice"],
   ["merge-settings.tsx", "two rules", "about a merge rule"],
-  ["value-check.ts", "the rule", "about a merge rule"],
   ["membership-admin.ts", "counts as gone", "a description"],
   ["record-repair.ts", "the store did not", "a description"],
   ["too-old.ts", "undoes that", "the node has never held data"],

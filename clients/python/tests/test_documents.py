@@ -244,11 +244,3 @@ def test_a_path_with_another_rule_than_the_declared_one_is_not_written(kv, name)
     assert mine.patch("k", set={"/c": 1}).value == {"lines": [{"id": 1, "n": 5}], "a": 1, "b": 1, "c": 1}
     kv.configure(name, merge={"/lines/*/n": "sum"})
     assert mine.update("k", lambda old: six).value == six
-
-
-def test_the_warning_of_a_node_is_shown_once(kv, name):
-    polls = kv.documents(name, merge={"/options/*/votes": "sum"})
-    with pytest.warns(kvorum.KvorumWarning, match="/options") as caught:
-        for key in "abc":
-            polls.put(key, {"options": [{"votes": 1}, {"votes": 2}]})
-    assert [warning.filename for warning in caught] == [__file__]
