@@ -29,9 +29,9 @@ test("two puts with context: null merge, and conflict at a counter that both may
 test("so do the first saves of two editors", async () => {
   const editors = [documents.edit("edit"), documents.edit("edit")];
   await expect.poll(() => editors.map(({ status }) => status), { timeout: 30_000 }).toEqual(["saved", "saved"]);
-  editors.forEach((editor, at) => editor.set({ [at]: true }));
+  editors.forEach((editor, at) => editor.set({ [at]: true, n: 100 }));
   await Promise.all(editors.map((editor) => editor.close()));
-  expect((await documents.get("edit"))?.value).toEqual({ 0: true, 1: true });
+  expect((await documents.get("edit"))?.value).toEqual({ 0: true, 1: true, n: 100 });
   expect(await recorded("edit")).toEqual([true, true]);
 });
 

@@ -21,7 +21,7 @@ async function fork(sort: string, base: object, ...sides: object[]): Promise<voi
 
 async function read(bucket: string, sort: string) {
   const reply = await fetch(`${item(bucket, sort)}&siblings=document`, {
-    headers: { accept: "application/vnd.kvorum+json" },
+    headers: { accept: "application/vnd.kvorum+json", prefer: "write-back=false" },
   });
   const { merged, paths, siblings } = await reply.json();
   return { merged, paths, values: siblings.map(({ value }: { value: string }) => value) };

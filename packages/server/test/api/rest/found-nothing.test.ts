@@ -24,11 +24,12 @@ await ask("PUT", "buckets/sums", '{"merge":{"/n":"sum"}}');
 await ask("PUT", "buckets/strict", '{"consistency":"consistent"}');
 
 const ENVELOPE = { accept: "application/vnd.kvorum+json" };
+const KEEPING = { prefer: "write-back=false" };
 const SIDES = ['{"ada":1}', '{"bob":2}'];
 const BOTH = { ada: 1, bob: 2 };
 
 async function merged(path: string): Promise<unknown> {
-  const answer = await ask("GET", `kv/${path}?siblings=document`);
+  const answer = await ask("GET", `kv/${path}?siblings=document`, "", KEEPING);
   expect(answer.headers["kvorum-questions"]).toBe("0");
   return answer.json();
 }
@@ -53,7 +54,9 @@ describe.each(["", "?siblings=document"])("PUT%s", (query) => {
   const named = (name: string): string => name + query.length;
   const putAll = async (path: string, values: readonly string[], headers: object): Promise<void> => {
     for (const value of values)
-      expect((await ask("PUT", `kv/${path}${query}`, value, ofOtherWriter(headers))).status).toBe(204);
+      expect((await ask("PUT", `kv/${path}${query}`, value, ofOtherWriter({ ...headers, ...KEEPING }))).status).toBe(
+        204,
+      );
   };
   const missing = async (path: string): Promise<object> => {
     const answer = await ask("GET", `kv/${path}${query}`);

@@ -260,10 +260,11 @@ describe("I1590: an update with an idempotency key", () => {
 describe("I633: a write with `only`", () => {
   test.each([false, true])("edits one sibling and keeps the other (the read is forgotten: %s)", async (forgets) => {
     const [at, stale] = await staleForm({ a: 0, b: 0 }, [{ a: 1, b: 0 }], false);
-    await save(at, { a: 0, b: 0 }, { a: 0, b: 1 }, stale);
+    const ownModel = { prefer: "write-back=false" };
+    await save(at, { a: 0, b: 0 }, { a: 0, b: 1 }, { ...stale, ...ownModel });
     const siblingsIn = (read: Answer): { dot: string; value: string }[] =>
       (read.json() as { siblings: { dot: string; value: string }[] }).siblings;
-    const read = await ask("GET", at, "", ENVELOPE);
+    const read = await ask("GET", at, "", { ...ENVELOPE, ...ownModel });
     const only = `${at}&only=${siblingsIn(read)[1]?.dot}`;
     if (forgets) vi.spyOn(RecentStates.prototype, "of").mockImplementation(function* () {});
     await ask("PATCH", only, '{"increment":{"/n":1}}', PATCH);

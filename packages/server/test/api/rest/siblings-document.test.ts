@@ -152,7 +152,7 @@ describe.each(["merge", "document"])("I636: many items with siblings=%s", (form)
   test("an item that is too large for the worker says so, and a busy worker fails the page", async () => {
     await fork(`l-${form}/large`, "{}", LARGE, '{"b":1}');
     await fork(`l-${form}/small`, "1");
-    const list = () => ask("GET", `kv/l-${form}?values=true&siblings=${form}`);
+    const list = () => ask("GET", `kv/l-${form}?values=true&siblings=${form}`, "", { prefer: "write-back=false" });
     workerFaults.push(fail("too-large", "no memory"), { ok: false, failure: NOT_COMPUTED });
     const entries = ((await list()).json()["entries"] as { key: string }[]).toSorted((a, b) =>
       a.key.localeCompare(b.key),

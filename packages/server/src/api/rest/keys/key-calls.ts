@@ -129,7 +129,8 @@ export function writing(
     node.put(asked, command, (outcome) => {
       if (outcome.ok && quorum.siblings !== "document") return reply(outcome);
       if (outcome.ok) {
-        const { after } = outcome.value;
+        // A caller that edits `only` one version has a model which rejects the merge.
+        const after = what.document?.only === undefined ? outcome.value.after : undefined;
         const done = ok(namedWrite(exchange.api, write, outcome.value));
         const writingBack = after && exchange.api.writeBacks.afterWrite(exchange, id, after, timeoutMs);
         return writingBack ? void writingBack.then(() => reply(done)) : reply(done);
