@@ -66,8 +66,8 @@ def test_the_version_none_books_a_seat_once(kv, name):
 def test_two_creators_both_start_from_initial(kv, name, nothing):
     flights = kv.documents(name, initial={"seats": 100}, merge={"/seats": "sum"})
     flights.put("k", {"seats": 99}, **{nothing: None})
-    flights.put("k", {"seats": 99}, **{nothing: None})
-    assert flights.get("k").value == {"seats": 98}
+    flights.put("k", {"seats": 98}, **{nothing: None})
+    assert flights.get("k").value == {"seats": 97}
 
 
 def test_patches_start_from_initial(kv, name):

@@ -43,7 +43,8 @@ test("versions stay if the schema rejects their merge", async () => {
   const schema = z.object({ from: z.number(), to: z.number() }).refine(({ from, to }) => from < to);
   const stays = kv.documents("stays", { schema });
   await stays.put("k", { from: 1, to: 9 });
-  const [one, other] = [await stays.get("k"), await stays.get("k")];
+  const one = await stays.get("k");
+  const other = await stays.get("k");
   await stays.put("k", { from: 5, to: 9 }, { base: one });
   await stays.put("k", { from: 1, to: 4 }, { base: other });
   expect([(await stays.get("k"))?.value, (await stored("stays", "k"))?.length]).toEqual([{ from: 1, to: 4 }, 2]);
