@@ -39,12 +39,15 @@ function throughClient({ client, kv }, bucket, key, resolve) {
 export async function readingOf(site, { bucket, key }, hasDocuments) {
   if (bucket === TABLE) return await ask(site, "GetItem", { TableName: TABLE, Key: { id: { S: key } } });
   const merge = await overHttp(site, bucket, key, "merge");
+  const threeWay = await throughClient(site, bucket, key, site.client.resolvers.threeWay());
+  const newest = await throughClient(site, bucket, key, site.client.resolvers.lww());
+  // This read comes last, because it has the merge written back.
   const document = hasDocuments ? await site.kv.documents(bucket).get(key, { r: "all" }) : undefined;
   const reading = {
     siblings: merge?.siblings.map(({ value, expires }) => ({ value, expires })),
     merge: merge && { value: merge.merged, questions: questionsOf(merge.paths) },
-    threeWay: await throughClient(site, bucket, key, site.client.resolvers.threeWay()),
-    newest: await throughClient(site, bucket, key, site.client.resolvers.lww()),
+    threeWay,
+    newest,
     document: document && {
       value: document.value,
       expires: document.expires,
