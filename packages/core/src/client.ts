@@ -33,6 +33,7 @@ export { applyAnswers, valueAt } from "./merging/values/answers.js";
 export * from "./merging/read/document.js";
 export * from "./merging/values/json.js";
 export { mergeVersions } from "./merging/read/merge.js";
+export { editsObject, objectsRecreatedSince, Recreations } from "./merging/read/recreations.js";
 export * from "./merging/values/patch.js";
 export { PATCH_VALUE } from "./merging/write/patching.js";
 export { stepTo, takeApart } from "./merging/values/shapes.js";

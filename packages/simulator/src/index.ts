@@ -2,6 +2,7 @@
 export * from "./administration/frames.js";
 export * from "./administration/run.js";
 export { offlineEvents, runOffline } from "./applications/offline/run.js";
+export { runLives } from "./applications/lives/run.js";
 export * from "./applications/run.js";
 export * from "./check/consistent/all.js";
 export * from "./check/consistent/calls.js";

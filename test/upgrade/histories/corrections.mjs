@@ -26,6 +26,12 @@ export const corrections = [
     what: "A move in a list was dropped beside a write without a context.",
     applies: ({ bucket, key }) => bucket === "by" && key === "k5",
   },
+  ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
+    release,
+    what: "A document that was created after a delete was merged with a concurrent change of the deleted one.",
+    applies: ({ story }, then, now) =>
+      story.some((step) => step.endsWith(": delete")) && hasNewWholeConflict(then, now),
+  })),
 ];
 
 /**
@@ -39,6 +45,18 @@ export function takeOutRacedDelete({ story }, { document }) {
   first.candidates.shift();
   if (first.candidates.length === 1) document.questions.shift();
   return true;
+}
+
+/** Whether the merge now has a conflict between whole documents, and had none. */
+function hasNewWholeConflict(then, now) {
+  const wholesIn = ({ merge, document }) =>
+    Math.max(
+      0,
+      ...[merge, document].map(
+        (each) => each?.questions.find(({ path }) => path === "")?.candidates.filter(Boolean).length ?? 0,
+      ),
+    );
+  return wholesIn(now) > Math.max(1, wholesIn(then));
 }
 
 /** Whether the document shows further elements or lines, and still has all that it had, its conflicts too. */

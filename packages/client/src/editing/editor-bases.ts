@@ -3,7 +3,14 @@
  * unsaved changes onto a newer one, and computes the write that saves them (decision 92).
  */
 import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
-import type { MergeOptions } from "@kvorum/core/client";
+import {
+  editsObject,
+  objectsRecreatedSince,
+  peekContext,
+  Recreations,
+  type MergeOptions,
+  type VersionVector,
+} from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import { encoded } from "../calls/values.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
@@ -12,6 +19,8 @@ import { JSON_TYPE, jsonCodec } from "../values/codecs/json-codec.js";
 import { schemaOf } from "../values/codecs/merge-aids.js";
 import { strictText } from "../values/codecs/utf8.js";
 import { ConditionFailedError } from "../base/errors.js";
+import { contextBytes } from "../base/results/context-text.js";
+import { MERGING } from "../values/merging/conflicted.js";
 import { NO_RULES } from "../values/merging/rules.js";
 import type { ReadResult } from "../base/results/read-result.js";
 import { rebased, refuseDraft } from "../kinds/documents/drafts.js";
@@ -278,6 +287,22 @@ export class EditorBases<T> {
   }
 
   /**
+   * Whether the user's changes, from the stored state `base` to `value`, are inside an object that was removed and
+   * created again before the state `onto`. They must not be moved into the new object (I2701).
+   */
+  async editsOutlivedObject({ shown, branch, sides }: Base, value: T, { branch: { read } }: Base): Promise<boolean> {
+    if (shown === undefined || branch.bytes === undefined) return false;
+    // At a path in conflict, such as one whose object another writer has removed, the changes start from an older state.
+    const recreated = [branch, ...sides.map((side) => side.branch)].flatMap((each) =>
+      objectsRecreatedSince(clockOf(each), read.versions, read.merging.merge ?? NO_RULES, MERGING),
+    );
+    if (recreated.length === 0) return false;
+    const before = jsonOf(await this.#values.completed(shown, branch));
+    const after = jsonOf(await this.#values.completed(shown, branch, value));
+    return recreated.some((steps) => editsObject(before, after, steps));
+  }
+
+  /**
    * Whether the newer stored state `onto` already has all changes that the given save makes to the state `base`, so
    * that it does not matter whether that save was stored. This is never true of an increment of a counter field, since
    * applying that again changes the value.
@@ -359,6 +384,17 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
   return { ...base, shown, sides };
 }
 
+/** Whether the stored state `onto` has a document that was created in the place of that of `base` (I2700). */
+export function isCreatedAnew({ branch }: Base, { branch: { read } }: Base): boolean {
+  const versions = [...read.versions, ...read.deletes];
+  return branch.bytes !== undefined && Recreations.among(versions, MERGING.text).isNewTo(clockOf(branch));
+}
+
+/** The writes that a save of this stored value has seen. Its state may have further ones. */
+function clockOf({ context, read }: Branch): VersionVector {
+  return peekContext(MERGING.text, contextBytes(context))?.vector ?? read.vector;
+}
+
 /**
  * The stored value (with its causal context) that a save must edit to write the user's value at `path` without
  * resolving a conflict there. If the user already has a conflicting value at this path, `sides` has the answer.
@@ -373,7 +409,7 @@ function branchAt({ sides, branch }: Base, path: string): Branch {
  * The conflicts of a stored state that an editor's next save could resolve by accident, by overwriting the other
  * writer's value. If one of the values is the user's own, the editor saves changes at that path separately (see
  * {@link Side}). Two kinds are left out, for which the editor always shows the stored value: a conflict with a delete
- * of the whole document, and one about the order of a list. If the schema rejects the merged value, so that only one
+ * of the whole document or with its successor, and one about the order of a list. If the schema rejects the merged value, so that only one
  * sibling is shown (`view.only`), the whole document counts as one conflict.
  */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
@@ -381,7 +417,8 @@ function conflictsOf(read: ReadResult, view: View): Conflict[] {
     return [{ path: "", steps: [], values: read.versions.map(({ value }) => jsonOf(value)) }];
   return (shownBy(read)?.questions ?? []).flatMap(({ path, steps, order, candidates }) => {
     const values = candidates.map(({ value }) => value).filter((value) => path !== "" || value !== undefined);
-    return order === undefined && values.length > 1 ? { path, steps, values } : [];
+    const hasSuccessor = path === "" && candidates.some(({ isOutlived }) => isOutlived);
+    return order === undefined && values.length > 1 && !hasSuccessor ? { path, steps, values } : [];
   });
 }
 

@@ -82,8 +82,8 @@ export type Write =
   | InDoubt
   /**
    * Saving again could apply changes twice, bring a deleted document back, or write changes that were made for another
-   * cluster, so nothing is saved until the program calls `saveAgain` or `discard`. `question` is the error
-   * `outcome-unknown` that asks for this choice, and `interrupted` is what the state of the write was before.
+   * document or cluster, so nothing is saved until the program calls `saveAgain` or `discard`. `question` is the error that
+   * asks for this choice, and `interrupted` is what the state of the write was before.
    */
   | { readonly name: "asking"; readonly question: KvorumError; readonly interrupted: Sent | InDoubt };
 
@@ -94,6 +94,8 @@ export interface EditorState<T> {
   readonly value: T | undefined;
   /** Whether the user's last unsaved change is a delete of the document. */
   readonly isRemoved: boolean;
+  /** The number of an unsaved delete that a new value has followed, while that delete waits for an earlier write. */
+  readonly removedBy: number | undefined;
   /**
    * `changes` counts the calls of `set` and `remove` so far, and `saved` how many of them need no saving any more,
    * because the cluster has stored them or they were dropped.
@@ -169,6 +171,7 @@ export const FIRST_STATE: EditorState<never> = {
   write: NONE,
   value: undefined,
   isRemoved: false,
+  removedBy: undefined,
   changes: 0,
   saved: 0,
   mayRevive: false,
@@ -227,11 +230,19 @@ export function lastPendingOf(state: State): Pending | undefined {
 }
 
 export function transition<T>(state: EditorState<T>, event: EditorEvent<T>): EditorState<T> {
-  const next = { ...state, ...changeOf(state, event) };
+  const next = withDueDelete({ ...state, ...changeOf(state, event) });
   check(state.saved <= next.saved && next.saved <= next.changes, "saved changes stay saved, and were made");
   check(next.write.name === "none" || isUnsaved(next), "a write has unsaved changes");
   check(next.holds >= 0, "a hold is released once");
   return next;
+}
+
+/** Begins the delete that a new value has followed, once no other write is open. */
+function withDueDelete<T>(state: EditorState<T>): EditorState<T> {
+  const { removedBy, write, saved } = state;
+  if (removedBy === undefined || (write.name !== "none" && removedBy > saved)) return state;
+  const isDue = removedBy > saved && baseOf(state)?.branch.bytes !== undefined;
+  return { ...state, removedBy: undefined, write: isDue ? { name: "deleting", changes: removedBy } : write };
 }
 
 function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<EditorState<T>> {
@@ -247,9 +258,12 @@ function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<Edit
       check(changes === 0, "changes are restored before the user makes any");
       return { changes: RESTORED.all, isRemoved, write: isInDoubt ? { name: "in-doubt", sent } : sent };
     }
-    case "changed":
+    case "changed": {
       check(life.name === "open" && footing.name !== "loading", "only an open editor that has loaded is changed");
-      return { value: event.value, isRemoved: event.isRemoved, changes: changes + 1 };
+      // A value that follows an unsaved delete is a new document, so the delete must be stored first (I2700).
+      const removedBy = state.removedBy ?? (state.isRemoved && !event.isRemoved ? changes : undefined);
+      return { value: event.value, isRemoved: event.isRemoved, changes: changes + 1, removedBy };
+    }
     case "moved":
       // A write without a response may or may not be part of a newer stored state. Merging the user's changes into that
       // state could therefore apply them twice. So the state that the changes start from (the base) must not move

@@ -104,8 +104,9 @@ export class Editor<T> {
 
   /**
    * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only when you
-   * ask for another save, as by `set` or `flush`. The code `outcome-unknown` is the one that needs a decision by your
-   * program: saving then stops until you call `saveAgain` or `discard`.
+   * ask for another save, as by `set` or `flush`. Two codes need a decision by your program, and saving then stops
+   * until you call `saveAgain` or `discard`: `outcome-unknown`, and `condition-failed`, which says that the document was
+   * deleted or has expired, and that another one has its key.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     return this.#driver.error;
@@ -140,7 +141,7 @@ export class Editor<T> {
   /**
    * Call it after the error `outcome-unknown`, to save all unsaved changes as a new write. If the earlier save was
    * stored after all, its changes may be applied twice. If the error was that the document has been deleted, this
-   * creates it again.
+   * creates it again. After `condition-failed`, it applies the changes to the document that has the key now.
    */
   saveAgain(): void {
     this.#driver.saveAgain();

@@ -106,14 +106,14 @@ export class ListEditor<T> {
 
   /**
    * The editor's most important error. In descending order, those are: `too-large`, for a collection that exceeds this
-   * editor's limits; an item's `outcome-unknown` or `storage-failed`; other errors of the offline store; the error of
-   * reading the collection; and any other error of an item.
+   * editor's limits; an item's `outcome-unknown`, `condition-failed` or `storage-failed`; other errors of the offline
+   * store; the error of reading the collection; and any other error of an item.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     if (this.#device?.closure !== undefined) return this.#device.closure;
     const { copies, watching } = this.#list;
     const ofItems = [...this.#rows.values()].flatMap(({ error }) => error ?? []) as KvorumError[];
-    const urgent = ofItems.find(({ code }) => code === "outcome-unknown" || code === "storage-failed");
+    const urgent = ofItems.find(({ code }) => ["outcome-unknown", "condition-failed", "storage-failed"].includes(code));
     return this.#tooLarge ?? urgent ?? this.#unreadable?.error ?? copies?.error ?? watching.error ?? ofItems[0];
   }
 
@@ -153,7 +153,8 @@ export class ListEditor<T> {
   }
 
   /**
-   * Call it after an item's error `outcome-unknown`, to save the item's changes as a new write. If the earlier save was
+   * Call it after an item's error `outcome-unknown` or `condition-failed`,
+   * to save the item's changes as a new write. If the earlier save was
    * stored after all, they may be applied twice.
    */
   saveAgain(sort: string): void {

@@ -3,7 +3,7 @@ import { equalBytes } from "@kvorum/core/client";
 import type { ReadResult } from "../base/results/read-result.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
 import type { Draft } from "./draft.js";
-import type { Base, Latest } from "./editor-bases.js";
+import { isCreatedAnew, type Base, type Latest } from "./editor-bases.js";
 import { DISPUTED } from "./editor-device.js";
 import { unasked } from "./editor-state.js";
 
@@ -97,12 +97,15 @@ export class Rebaser<T> {
     if (base === undefined) return { base: next, value: copyWithOrigins(value) };
     if (!isUnsaved) return { base: next, value: await bases.afterSave(base, state.value, value) };
     const own = { base: next, value: state.value };
-    if (this.isForeign(base)) return state.mayRevive ? this.#transplanted(base, next) : undefined;
+    if (this.isForeign(base) || isCreatedAnew(base, next))
+      return state.mayRevive ? this.#transplanted(base, next) : undefined;
     // If another writer has changed the value, an unsaved delete keeps its old causal context. With the new one, it
     // would also delete changes that its user has not seen.
     if (state.isRemoved) return next.branch.bytes === undefined || isSame(base, next) ? own : undefined;
     if (next.branch.bytes === undefined)
       return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
+    // An invalid value cannot be merged, so it stays on its base unless the stored value is the same.
+    if (await bases.editsOutlivedObject(base, state.value as T, next).catch(() => false)) return undefined;
     if (isSame(base, next)) return own;
     // Do not try to merge in two cases. If the user has created the document, and the bucket gives missing documents no
     // starting value (the option `initial`), there is no common ancestor. And changes that were restored from the
@@ -113,9 +116,9 @@ export class Rebaser<T> {
   }
 
   /**
-   * Moves the unsaved changes from `base` onto `next`, which is a state of another cluster. That cluster cannot record
-   * a conflict with versions that it never had, so the user's values win wherever the two conflict. If they cannot be
-   * merged at all, the user's whole value replaces that of `next`.
+   * Moves the unsaved changes from `base` onto `next`, which is a state of another cluster, or of a document that was
+   * created in the place of the user's. The two have no common history in which a conflict could be recorded, so the
+   * user's values win wherever they conflict. If they cannot be merged at all, the user's whole value replaces that of `next`.
    */
   async #transplanted(base: Base, next: Base): Promise<Moved<T>> {
     const { bases, state } = this.draft;

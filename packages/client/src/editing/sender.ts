@@ -1,6 +1,6 @@
 /** Sends an editor's unsaved changes, and finds out what became of a write that got no response. */
 import { randomUUID } from "#platform";
-import { KvorumError } from "../base/errors.js";
+import { ConditionFailedError, KvorumError } from "../base/errors.js";
 import { isPageEnding, unlessPageEnds } from "../base/platform/page-end.js";
 import { contextText } from "../base/results/context-text.js";
 import type { ReadResult } from "../base/results/read-result.js";
@@ -26,6 +26,7 @@ const SILENCE_MAX_MS = 60_000;
 
 const SAVE_FORGOTTEN = "a save got no response, and it is too late to find out whether it was stored";
 const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving the changes would bring it back";
+const CREATED_ANEW = "the document was deleted or has expired, and another one has its key";
 const CLUSTER_CHANGED = "the changes were made for another cluster, or before this one was restored";
 const USER_IN_DOUBT =
   "the changes were made without a connection just before another user signed in on this device, who may have made them";
@@ -130,6 +131,8 @@ export class Sender<T> {
     const base = draft.base as Base;
     const save = await draft.bases.saveOf(base, copyWithOrigins(value as T));
     if (!draft.isUnsaved || base !== draft.base || saved !== draft.state.saved || draft.hasEnded) return;
+    // The user has meanwhile deleted the document and begun a new one.
+    if (draft.state.write.name === "deleting") return;
     const pending = { save, idempotencyKey: randomUUID(), changes: save.side ? saved : changes, age: new Age() };
     draft.apply({ kind: "save-begun", pending });
     if (device !== undefined) await this.#announce(device, isRepeatable(save.from.read, base.shown, save.shown));
@@ -178,7 +181,7 @@ export class Sender<T> {
       // If the request has certainly had no effect, the pending save is dropped. The next attempt builds a new one from
       // the state at that time. A `protocol` error never counts as certain, even if its `effect` is `none`.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
-      if (isUnsent && !this.draft.hasEnded) {
+      if (isUnsent && !this.draft.hasEnded && this.draft.state.write.name !== "asking") {
         this.draft.apply({ kind: "save-dropped" });
         void this.draft.device?.keep();
       }
@@ -283,11 +286,27 @@ export class Sender<T> {
     this.#early.delete(save);
     this.#isSending = true;
     if (isPageEnding()) void this.#sendAhead();
-    const { context, after } = await request.finally(() => (this.#isSending = false));
+    const { context, after } = await request
+      .finally(() => (this.#isSending = false))
+      .catch((error: unknown) => this.#refused(pending, error));
     this.lastStored = { from: save.from.context, context };
     draft.following.wrote(after);
     if (this.#isOpen(pending))
       this.#saved({ kind: "stored", base: baseAfter(draft.base as Base, save, contextText(context), after.copy()) });
+  }
+
+  /**
+   * Rethrows the error of a save. If the document was created anew, no retry can succeed. The editor then keeps the
+   * user's value, and saves nothing until the program calls `saveAgain` or `discard` (I2700).
+   */
+  #refused(pending: Pending, error: unknown): never {
+    const isPut = pending.save.edit.action === "put" && pending.follows === undefined;
+    if (!isPut || !(error instanceof KvorumError) || error.code !== "condition-failed" || !this.#isOpen(pending))
+      throw error;
+    const question = new ConditionFailedError(`${CREATED_ANEW}: call saveAgain() or discard()`);
+    this.draft.apply({ kind: "save-dropped" });
+    this.draft.apply({ kind: "asked", question });
+    throw question;
   }
 
   #request({ save: { edit, from }, idempotencyKey, follows }: Pending, isRecent: boolean): Promise<Edited> {

@@ -296,6 +296,53 @@ describe("after a long time", () => {
     expect((await gone.get("k"))?.value).toEqual({ title: "b" });
   });
 
+  test.each(["saveAgain", "discard"] as const)(
+    "I2700: the changes to a deleted document stay out of its successor until %s",
+    async (choice) => {
+      const key = await created({ title: "ada", n: 3 });
+      const { editor } = await opened(key);
+      change(editor, { note: "paid" });
+      await forms.delete(key);
+      await forms.put(key, { title: "eve", n: 1 });
+      await until(() => expect(editor.stored?.value.title).toBe("eve"));
+      await expect(editor.flush()).rejects.toMatchObject({ code: "condition-failed", effect: "none" });
+      expect([editor.value, editor.error?.code]).toEqual([{ title: "ada", n: 3, note: "paid" }, "condition-failed"]);
+      expect(await stored(key)).toMatchObject({ value: { title: "eve", n: 1 }, questions: [] });
+      editor[choice]();
+      await editor.flush();
+      expect((await stored(key)).value).toEqual({
+        title: "eve",
+        n: 1,
+        ...(choice === "saveAgain" && { note: "paid" }),
+      });
+    },
+  );
+
+  test("I2701: a change of an element that was created again is a conflict", async () => {
+    const key = await created({ items: [{ id: "a", done: false }] });
+    const { editor } = await opened(key);
+    change(editor, { items: [{ id: "a", done: true }] });
+    await forms.patch(key, { items: [] });
+    await forms.patch(key, { items: [{ id: "a", done: false }], note: "new" });
+    await until(() => expect(editor.stored?.value.note).toBe("new"));
+    await editor.flush();
+    expect((await stored(key)).value.items).toEqual([{ id: "a", done: false }]);
+    expect(Object.keys(await conflicts(key))).toEqual(["/items/id=a"]);
+  });
+
+  test("I2700: a value that follows an unsaved delete is a new document", async () => {
+    const key = await created({ title: "ada" });
+    const base = await stored(key);
+    const { editor } = await opened(key);
+    editor.remove();
+    editor.set({ title: "eve" });
+    await editor.flush();
+    await expect(forms.put(key, { title: "ada", note: "paid" }, { base })).rejects.toMatchObject({
+      code: "condition-failed",
+    });
+    expect(await stored(key)).toMatchObject({ value: { title: "eve" }, questions: [] });
+  });
+
   test("I1256: a call does not repeat its write after the machine has slept", async () => {
     const key = await created({ n: 0 });
     const { line, client } = page();

@@ -58,6 +58,8 @@ export interface Candidate extends Held {
   readonly site?: string;
   /** The name of the client that set this value, if that is known. */
   readonly writer?: string;
+  /** Set if this value was removed, and another conflicting value was created in its place (read/recreations.ts). */
+  readonly isOutlived?: boolean;
 }
 
 /** A location in a JSON value at which a conflict or a change can be: a path, or the order of the list at a path. */
@@ -84,7 +86,7 @@ export interface OpenPath extends Place {
   readonly kind: "conflict" | "unknown";
   /** The value that the path had before the conflicting writes. Undefined if that value is not known. */
   readonly ancestor: Held | undefined;
-  /** The distinct conflicting values, the oldest first. */
+  /** The distinct conflicting values, the oldest first. Outlived ones come before the others. */
   readonly candidates: readonly Candidate[];
 }
 
@@ -195,6 +197,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    * ancestor of concurrent creations.
    */
   readonly initial?: Json | undefined;
+  /** The lineage of the written version, if it is not that of the versions which were read (record/lineage.ts). */
+  readonly lineage?: { readonly births: readonly Dot[]; readonly isRevived: boolean } | undefined;
   /**
    * The written value, if the caller has parsed it already. It is used only if `bytes` is the very array that is
    * written.

@@ -63,7 +63,7 @@ test("a put that brings back a removed counter with its old number is in conflic
   const start = key.put({ c: { n: 1 } });
   key.put({ c: { n: 2 } }, start);
   key.put({ c: { n: 1 } }, key.put({}, start), { isBlind: true });
-  expect(key.result()).toEqual({ open: { "/c/n": "conflict" } });
+  expect(key.result()).toEqual({ open: { "/c": "conflict" } });
 });
 
 test("an increment counts beside puts that end at the number from which it began", () => {

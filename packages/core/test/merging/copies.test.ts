@@ -22,11 +22,13 @@ function exported(key: Key): Exported[] {
 
 function imported(given: readonly Exported[], key = new Key(RULES), keepsOthers = false): Key {
   const { vector, stamp } = keepsOthers ? EMPTY_CONTEXT : key.read().context;
-  copiesOf(given, { vector: key.state.vector, keepsOthers }, hashing).forEach(({ past, changes }, at) => {
-    const { value, contentType } = given[at] as Exported;
-    const read = { versions: [], context: { vector: vector.union(past), stamp } };
-    Object.assign(key.put(new Raw(textOf(value), contentType), read, { plain: true }).versions[0]!, { changes });
-  });
+  copiesOf(given, { vector: key.state.vector, versions: key.state.siblings, keepsOthers }, hashing).forEach(
+    ({ past, changes }, at) => {
+      const { value, contentType } = given[at] as Exported;
+      const read = { versions: [], context: { vector: vector.union(past), stamp } };
+      Object.assign(key.put(new Raw(textOf(value), contentType), read, { plain: true }).versions[0]!, { changes });
+    },
+  );
   return key;
 }
 

@@ -1,7 +1,7 @@
 /** A key that is written as a document, by the function that its owners run. */
 import type { DocumentAction } from "../../src/base/document-action.js";
 import { copiesOf } from "../../src/merging/copies/copies.js";
-import { historiesOf } from "../../src/merging/copies/history.js";
+import { historiesOf, type Exported } from "../../src/merging/copies/history.js";
 import { EDIT_DOCUMENT } from "../../src/merging/write/document-edits.js";
 import { showDocument, type ShownDocument } from "../../src/merging/read/document.js";
 import { EMPTY_CONTEXT } from "../../src/versions/context.js";
@@ -26,6 +26,10 @@ export interface Editing {
   readonly attempt?: "first" | "retry" | "done";
   /** The document from which a creation has started. */
   readonly initial?: unknown;
+  /** The document that was read, as an HTTP client sends it. */
+  readonly base?: unknown;
+  /** Whether all owners have responded. */
+  readonly isSearchComplete?: boolean;
 }
 
 export class DocumentKey extends Key {
@@ -33,14 +37,29 @@ export class DocumentKey extends Key {
     return showDocument(versions, this.rules, hashing) as ShownDocument;
   }
 
-  /** Exports the versions, and imports them into an empty key. */
-  replaceByCopy(): void {
+  exported(): Exported[] {
     const versions = this.state.siblings.toSorted(compareAge);
     const histories = historiesOf(versions, hashing);
-    const given = versions.map(({ value, contentType }, at) => ({ value, contentType, history: histories[at] }));
+    return versions.map(({ value, contentType }, at) => ({ value, contentType, history: histories[at] }));
+  }
+
+  /** Replaces the key's versions by exported ones, or by a document. */
+  import(...all: (Exported | object)[]): void {
+    const given = all.map((each) =>
+      "contentType" in each
+        ? (each as Exported)
+        : { value: bytesOf(JSON.stringify(each)), contentType: "application/json" },
+    );
+    const { vector, siblings: versions } = this.state;
+    for (const [at, { past, changes }] of copiesOf(given, { vector, versions, keepsOthers: false }, hashing).entries())
+      this.store({ ...given[at]!, changes }, { ...EMPTY_CONTEXT, vector: vector.union(past) }, 1);
+  }
+
+  /** Exports the versions, and imports them into an empty key. */
+  replaceByCopy(): void {
+    const given = this.exported();
     this.state = EMPTY_STATE;
-    for (const [at, { past, changes }] of copiesOf(given, { ...EMPTY_STATE, keepsOthers: false }, hashing).entries())
-      this.store({ ...given[at]!, changes }, { ...EMPTY_CONTEXT, vector: past }, 1);
+    this.import(...given);
   }
 
   /** Returns the versions that the context in the answer covers, or the code of the refusal. */
@@ -55,6 +74,7 @@ export class DocumentKey extends Key {
         ifAbsent: false,
         operation: undefined,
         writer,
+        base: how.base === undefined ? undefined : bytesOf(JSON.stringify(how.base)),
         start: how.start === undefined ? undefined : bytesOf(JSON.stringify(how.start)),
         initial: how.initial === undefined ? undefined : bytesOf(JSON.stringify(how.initial)),
       },
@@ -65,6 +85,7 @@ export class DocumentKey extends Key {
       changes: this.changes,
       attempt,
       isFromQuorum: true,
+      isSearchComplete: how.isSearchComplete,
       isPrepared: false,
       nowMs: 0,
       operation: undefined,

@@ -42,9 +42,9 @@ it("histories give the same values and conflicts as with all earlier values, apa
 });
 
 describe.each<[string, (members: object) => object, string]>([
-  ["a member", (members) => ({ object: members }), "/object/old"],
-  ["the object around a member", (members) => ({ object: { inner: members } }), "/object/inner/old"],
-  ["an element", (members) => ({ list: [{ id: "a" }, { id: "b", ...members }] }), "/list/id=b/old"],
+  ["a member", (members) => ({ object: members }), "/object"],
+  ["the object around a member", (members) => ({ object: { inner: members } }), "/object"],
+  ["an element", (members) => ({ list: [{ id: "a" }, { id: "b", ...members }] }), "/list/id=b"],
 ])("if %s is removed, and created again by a writer that was not told the removed name", (_, documentWith, path) => {
   function raced(members: object): Site {
     const [a, b] = sites(documentWith({ old: 1, other: 1 }));
@@ -56,8 +56,7 @@ describe.each<[string, (members: object) => object, string]>([
 
   it("a concurrent change of an old member is a conflict", () => {
     const site = raced({ old: 2, other: 1 });
-    expect(site.questions).toEqual({ [path]: [undefined, 2] });
-    expect(site.value).toEqual(documentWith({ fresh: 1, old: 2 }));
+    expect([site.value, Object.keys(site.questions)]).toEqual([documentWith({ fresh: 1 }), [path]]);
   });
 
   it("that is so also after the new object has been merged with other changes of it", () => {
@@ -68,12 +67,12 @@ describe.each<[string, (members: object) => object, string]>([
     a.put(documentWith({ fresh: 1 }), given(a));
     a.learn(c).put({ ...a.value, note: 2 }, given(a));
     a.put({ ...a.value, note: 3 }, given(a));
-    expect(meet(a, b.save(documentWith({ old: 2 }))).questions).toEqual({ [path]: [undefined, 2] });
+    expect(Object.keys(meet(a, b.save(documentWith({ old: 2 }))).questions)).toEqual([path]);
   });
 
-  it("a concurrent new member is kept, and the old ones stay removed", () => {
+  it("so is a concurrent new member, and the old ones stay removed", () => {
     const site = raced({ old: 1, other: 1, added: 1 });
-    expect([site.value, site.questions]).toEqual([documentWith({ fresh: 1, added: 1 }), {}]);
+    expect([site.value, Object.keys(site.questions)]).toEqual([documentWith({ fresh: 1 }), [path]]);
   });
 });
 

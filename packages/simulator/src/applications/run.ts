@@ -17,6 +17,7 @@ import { applicationFaults, Faults } from "./faults.js";
 import { habitEvents, Habits, type Server } from "./habits.js";
 import { lookIntoHistory } from "./history.js";
 import { LAYOUTS, type Layout } from "./layouts.js";
+import { lifeEvents, runLives } from "./lives/run.js";
 import { mayClose } from "./oracle/closing.js";
 import { DISCARDED, type Evidence, type Sight } from "./oracle/evidence.js";
 import { EXPIRY_SLACK_MS, judgeDocument, type Verdict } from "./oracle/oracle.js";
@@ -42,6 +43,7 @@ export const applicationEvents: readonly string[] = [
   THREE_SITES,
   FINDS_COMPARED,
   STARTS_WHILE_SPLIT,
+  ...lifeEvents,
 ];
 
 const ACTIVE_MS = 16_000;
@@ -57,20 +59,26 @@ const EXPIRY_LOOK_MS = 2_500;
 const SEEDS_A_DEPLOYMENT = 5;
 /** The same for editors, whose hour of outage takes a while. */
 const SEEDS_A_MEETING = 25;
+/** The same for the table of each write against each event in a value's life. */
+const SEEDS_A_TABLE = 5;
 
 /** A thread must make its runs one after the other. */
 export async function runApplications(seed: number, options: RunOptions): Promise<RunSummary> {
   const own = await runPrograms(seed, options);
-  const runOther =
-    seed % SEEDS_A_DEPLOYMENT === 0 ? runDeployment : seed % SEEDS_A_MEETING === 3 ? runEditors : undefined;
-  if (runOther === undefined) return own;
   const other = await runOther(seed, options);
+  if (other === undefined) return own;
   return {
     ...own,
     steps: own.steps + other.steps,
     sometimes: { ...other.sometimes, ...own.sometimes },
     violations: [...own.violations, ...other.violations],
   };
+}
+
+function runOther(seed: number, options: RunOptions): Promise<RunSummary> | undefined {
+  if (seed % SEEDS_A_DEPLOYMENT === 0) return runDeployment(seed, options);
+  if (seed % SEEDS_A_TABLE === 2) return runLives(seed, options, Math.floor(seed / SEEDS_A_TABLE));
+  return seed % SEEDS_A_MEETING === 3 ? runEditors(seed, options) : undefined;
 }
 
 async function runPrograms(seed: number, options: RunOptions): Promise<RunSummary> {

@@ -4,6 +4,7 @@ import type { Timeline } from "../world/timeline.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
 import { CONTEXT_USED, handOver, type Delivery, type Found, type Habits, type Server } from "./habits.js";
 import { beyond, sightText, without, writeText, type Evidence, type Sight, type Write } from "./oracle/evidence.js";
+import { EXPIRY_SLACK_MS } from "./oracle/oracle.js";
 import type { Trace } from "./oracle/traces.js";
 import { sleep } from "./virtual-time.js";
 
@@ -111,7 +112,13 @@ export class User<T> {
     const isUsed = (): boolean => this.#saves.get(from) !== 1;
     const send = async (server: Server<T>): Promise<Ending<Found<T>>> => {
       if (found !== undefined && server.side === desk.side) handOver(found, server);
-      const ending = await this.#attempt(key, call, () => server.documents.put(key, value, { ...origin, ttl }), isUsed);
+      const ending = await this.#attempt(
+        key,
+        call,
+        () => server.documents.put(key, value, { ...origin, ttl }),
+        isUsed,
+        opened,
+      );
       if (ending.result !== undefined) server.contextsMet.add(ending.result.context);
       // A repeat may reach the other side of a network partition, but its response does not reach the user from there.
       return server.side === desk.side ? ending : { outcome: ending.outcome };
@@ -203,11 +210,12 @@ export class User<T> {
     name: string,
     call: () => Promise<R>,
     isContextUsed = () => false,
+    opened?: Sight,
   ): Promise<Ending<R>> {
     try {
       return { outcome: "acknowledged", result: await call() };
     } catch (error) {
-      return { outcome: this.#outcomeOf(error, key, name, isContextUsed()) };
+      return { outcome: this.#outcomeOf(error, key, name, isContextUsed(), opened) };
     }
   }
 
@@ -221,15 +229,30 @@ export class User<T> {
     return write;
   }
 
-  #outcomeOf(error: unknown, key: string, call: string, isContextUsed = false): Write["outcome"] {
+  #outcomeOf(error: unknown, key: string, call: string, isContextUsed = false, opened?: Sight): Write["outcome"] {
     if (error === GIVEN_UP) return "refused";
     if (!(error instanceof KvorumError)) throw error;
     const what = `${this.#desk.evidenceOf(key).name}: ${this.name}'s ${call} fails with ${error.code}: ${error.message}`;
     this.#desk.tell?.(what);
     if (isContextUsed && error.code === "context-used") this.#desk.habits?.mark(CONTEXT_USED);
     // A write may find that its document was deleted or has expired.
-    else if (!FAULTS.includes(error.code) && error.code !== "not-found") this.#desk.refused(what);
+    else if (
+      !FAULTS.includes(error.code) &&
+      error.code !== "not-found" &&
+      !(error.code === "condition-failed" && this.#mayBeOutlived(key, opened))
+    )
+      this.#desk.refused(what);
     return error.effect === "none" ? "refused" : "unknown";
+  }
+
+  /** Whether the document that a form has shown may have ended since, so that its key can have another. */
+  #mayBeOutlived(key: string, opened: Sight | undefined): boolean {
+    const { evidenceOf, timeline } = this.#desk;
+    if (opened === undefined) return false;
+    return (
+      opened.expiresMs < timeline.nowMs + EXPIRY_SLACK_MS ||
+      evidenceOf(key).writes.some(({ kind }) => kind === "delete")
+    );
   }
 
   #note(key: string, found: Document<T> | undefined, startMs: number): Sight {

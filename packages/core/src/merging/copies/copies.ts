@@ -9,7 +9,12 @@
 import { Reader } from "../../base/bytes.js";
 import { COPIED_INSTANCE, type Lifetime } from "../../versions/actor.js";
 import { VersionVector } from "../../versions/version-vector.js";
-import type { Hashing } from "../types.js";
+import { mayBeJson } from "../../versions/media-types.js";
+import { Recreations } from "../read/recreations.js";
+import { recordOfLineage } from "../record/fitting.js";
+import { CREATED, joinedLineage } from "../record/lineage.js";
+import type { Lineage } from "../record/record.js";
+import type { Hashing, MergeVersion } from "../types.js";
 import { hashOf, withHistories, type Exported } from "./history.js";
 import { renamed } from "./renaming.js";
 
@@ -21,6 +26,8 @@ export interface CopyTarget {
    * remain as siblings of those copies, instead of being replaced.
    */
   readonly keepsOthers: boolean;
+  /** The key's present versions, from which the copies take their lineage. */
+  readonly versions: readonly MergeVersion[];
 }
 
 export interface VersionCopy {
@@ -40,12 +47,25 @@ export interface VersionCopy {
  * difference between them is a conflict (I639).
  */
 export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing: Hashing): VersionCopy[] {
-  if (given.length < 2) return given.map(() => ({ past: VersionVector.EMPTY, changes: undefined }));
+  const lineage = lineageOfCopies(target, hashing);
+  const recordOf = (each: Exported): Uint8Array | undefined =>
+    lineage && mayBeJson(each) ? recordOfLineage(each, lineage, hashing.text) : undefined;
+  if (given.length < 2) return given.map((each) => ({ past: VersionVector.EMPTY, changes: recordOf(each) }));
   const lifetime = lifetimeOf(given, target, hashing);
   const versions = withHistories(given, hashing);
   const ancestor = { actor: { instance: COPIED_INSTANCE, ...lifetime, chain: 1 }, n: 1 };
-  const unknown = { past: VersionVector.of(ancestor), changes: undefined };
-  return (versions && renamed(versions, lifetime, hashing)) ?? given.map(() => unknown);
+  const unknown = (each: Exported): VersionCopy => ({ past: VersionVector.of(ancestor), changes: recordOf(each) });
+  return (versions && renamed(versions, lifetime, hashing, lineage)) ?? given.map(unknown);
+}
+
+/**
+ * Copies that replace a live document continue it, and those that follow a delete or an expiry create it anew (I2700).
+ * Undefined if they replace nothing, which their clocks show.
+ */
+function lineageOfCopies({ vector, keepsOthers, versions }: CopyTarget, { text }: Hashing): Lineage | undefined {
+  if (keepsOthers || vector.isEmpty) return undefined;
+  const { current } = Recreations.among(versions, text);
+  return current.length === 0 ? CREATED : joinedLineage(current.map(({ lineage }) => lineage));
 }
 
 /**

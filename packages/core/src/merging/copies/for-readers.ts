@@ -21,6 +21,7 @@ import { hasEarlierValue, keptWhole, withValuesForgotten } from "../record/earli
 import { encodedWhole } from "../record/fitting.js";
 import { withEarlier } from "../record/forgetting.js";
 import { noteOf } from "../record/intents.js";
+import { lineageIn, stateLineage } from "../record/lineage.js";
 import { coversAll, OWN_STAMP } from "../record/marks.js";
 import { namelessToken, withoutNameless } from "../record/nameless.js";
 import { withEntries, type ChangeNode, type Earlier, type PathEntry } from "../record/record.js";
@@ -69,7 +70,9 @@ export function recordsForReaders(versions: readonly MergeVersion[], hashing: Ha
   });
   return roots.map((root, index) => {
     const filtered = new Filter(versions, index).filtered(root, "", path);
-    return versions.length === 1 ? withoutNameless(filtered) : filtered;
+    const given = versions.length === 1 ? withoutNameless(filtered) : filtered;
+    stateLineage(given, lineageIn(root));
+    return given;
   });
 }
 

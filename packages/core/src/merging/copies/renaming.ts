@@ -19,12 +19,14 @@ import { withFront } from "../record/codec.js";
 import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { withMarks } from "../record/provenance.js";
-import { eachEntry, type ChangeNode, type PathEntry } from "../record/record.js";
+import { eachEntry, type ChangeNode, type Lineage, type PathEntry } from "../record/record.js";
 import { isBlindPut } from "../record/release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
 import { mayBeShortened } from "../record/contents.js";
 import { writerSpans } from "../record/writers.js";
 import { isBeforeAllWrites } from "../read/copied-clocks.js";
+import { Recreations, type Descendant } from "../read/recreations.js";
+import { CREATED, REVIVED } from "../record/lineage.js";
 import { recordsForReaders } from "./for-readers.js";
 
 export interface Renamed {
@@ -69,12 +71,13 @@ function startOf({ boot, birth }: Lifetime): Dot {
  * `lifetime`, which the caller has made up, and which no node has.
  *
  * Undefined if the versions have no information about their common ancestor, or if the new clocks would be too large
- * for a key.
+ * for a key. `lineage` is that of the copies, if they get a key.
  */
 export function renamed(
   versions: readonly MergeVersion[],
   lifetime: Lifetime,
   hashing: Hashing,
+  lineage?: Lineage,
 ): Renamed[] | undefined {
   const { text } = hashing;
   const clocks = versions.map(({ clock }) => clock);
@@ -100,8 +103,13 @@ export function renamed(
   const isTooLarge = vectorBytes(pasts.reduce((a, b) => a.union(b))) > 0.8 * sharedLimits.vectorBytesMax;
   if (isTooLarge || pasts.some(isBeforeAllWrites)) return undefined;
   const names = new Names(start, needed);
+  // The copies' made-up dots cannot tell a document from its predecessor, so their records state which is which.
+  const { all, current } = new Recreations(versions, (version) => roots[versions.indexOf(version)] as ChangeNode);
+  const lineageAt = (at: number): Lineage | undefined =>
+    current.length === all.length ? lineage : current.includes(all[at] as Descendant) ? CREATED : REVIVED;
   return roots.map((root, at) => {
     const copy = names.node(root, true);
+    copy.lineage = lineageAt(at);
     const version = versions[at] as MergeVersion;
     const valueBytes = version.value.length;
     const record = encodedWhole(copy, { newest: newestIn(copy), valueBytes, text });

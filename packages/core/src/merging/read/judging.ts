@@ -190,7 +190,7 @@ export class Judge {
     if (lacksDerived(other, side)) return "changed";
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
-    if (old === undefined && hasNeverHad(side, other)) return "unchanged";
+    if (old === undefined && hasNeverHad(this.path, side, other)) return "unchanged";
     if (old === undefined && (isInUnseenCreation(this.path, side, other) || hasRemoved(side, other))) return "changed";
     // The ancestor's value is not known here, but two cases still show that `side` has changed the path. Either the
     // path was in conflict in the ancestor (`old` is "open"), or the ancestor's digest matches no version's present
@@ -216,8 +216,13 @@ function lacksDerived(side: Side, other: Side): boolean {
  * Whether `side` lacks the path because it has never seen the write that created it in `other`. It then cannot have
  * removed the path (I626).
  */
-function hasNeverHad({ at, version: { clock } }: Side, other: Side): boolean {
-  const birth = at.value === undefined ? birthOf(other.at.entry) : undefined;
+function hasNeverHad(path: MergePath, side: Side, other: Side): boolean {
+  const { clock } = side.version;
+  if (side.at.value !== undefined) return false;
+  // A member that came with a new object is no member of that object's predecessor, which `side` may have removed.
+  const isOfNewObject =
+    path.way?.shape === "{}" && other.at.node === undefined && isInUnseenCreation(path, other, side);
+  const birth = isOfNewObject ? other.at.entry.marks : birthOf(other.at.entry);
   return birth !== undefined && !birth.some((dot) => clock.covers(dot)) && !mayBeShortened(clock);
 }
 

@@ -24,7 +24,9 @@ import { RulesAt, takesNewest, type MergeRules } from "../values/rules.js";
 import { RivalMoves } from "./rival-moves.js";
 import { mayBeRewritten } from "./setter.js";
 import { siteField } from "./settings.js";
-import { MergePath } from "./merge-path.js";
+import { MergePath, type Side } from "./merge-path.js";
+import { Recreations } from "./recreations.js";
+import type { ChangeNode } from "../record/record.js";
 import type { Hashing, Merge, MergeOptions, MergeVersion } from "../types.js";
 import { bytesOfText, contentOf, isCopyOfFirst, isFirst, recordOf } from "../record/contents.js";
 import { Walk, type Outcome } from "./walk.js";
@@ -40,6 +42,7 @@ interface Prepared {
   readonly kind: "json" | "text";
   readonly root: MergePath;
   readonly ancestors: Ancestors;
+  readonly recreations: Recreations;
   /**
    * The newest version as text. The merged value is printed with the same indentation and line endings as this text.
    */
@@ -49,17 +52,19 @@ interface Prepared {
 /** Merges the versions of one read, of which at least one has a value. Their order makes no difference. */
 export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
   const placed = oldestFirst(versions);
-  return (
-    (placed.length === 1 && alone(placed, versions.length, rules, options)) ||
-    merged(placed, versions.length, rules, options)
-  );
+  return (placed.length === 1 && alone(placed, versions, rules, options)) || merged(placed, versions, rules, options);
 }
 
 /**
  * The result for a key with only one version, which is simply that version. Its change record is decoded only if the
  * caller asks for `changed()`. Undefined if the value is neither JSON nor text.
  */
-function alone(placed: readonly Placed[], count: number, rules: MergeRules, options: MergeOptions): Merge | undefined {
+function alone(
+  placed: readonly Placed[],
+  all: readonly MergeVersion[],
+  rules: MergeRules,
+  options: MergeOptions,
+): Merge | undefined {
   const { version } = placed[0] as Placed;
   const content = contentOf(version, options.text);
   if (content.kind === "bytes") return undefined;
@@ -72,18 +77,25 @@ function alone(placed: readonly Placed[], count: number, rules: MergeRules, opti
     bytes: version.value,
     contentType: version.contentType,
     ancestor: () => undefined,
-    changed: () => merged(placed, count, rules, options).changed(),
+    changed: () => merged(placed, all, rules, options).changed(),
   };
 }
 
-function merged(placed: readonly Placed[], count: number, rules: MergeRules, options: MergeOptions): Merge {
-  const prepared = prepare(placed, rules, options);
+function merged(
+  placed: readonly Placed[],
+  all: readonly MergeVersion[],
+  rules: MergeRules,
+  options: MergeOptions,
+): Merge {
+  const count = all.length;
+  const prepared = prepare(placed, all, rules, options);
   if (typeof prepared === "string") return comparedAsBytes(placed, count, prepared, rules, options);
 
-  const { kind, root, ancestors, like } = prepared;
+  const { kind, root, ancestors, recreations, like } = prepared;
   const { mergeText, decide } = options;
   const walk = new Walk({
     ancestors,
+    recreations,
     rivalMoves: RivalMoves.among(root),
     mergeText,
     decide,
@@ -119,19 +131,20 @@ export function mergeForWrite(
   kind: "json" | "text",
   rules: MergeRules,
   options: MergeOptions,
-): (Outcome & Pick<Walk, "questions">) | undefined {
-  const prepared = prepare(oldestFirst(versions), rules, options);
+): (Outcome & Pick<Walk, "questions"> & Pick<Prepared, "recreations">) | undefined {
+  const prepared = prepare(oldestFirst(versions), versions, rules, options);
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
-  const { root, ancestors } = prepared;
+  const { root, ancestors, recreations } = prepared;
   const { mergeText } = options;
   const walk = new Walk({
     ancestors,
+    recreations,
     rivalMoves: RivalMoves.among(root),
     mergeText,
     isText: kind === "text",
     isRecorded: true,
   });
-  return { ...walk.merge(root, root.sides), questions: walk.questions };
+  return { ...walk.merge(root, root.sides), questions: walk.questions, recreations };
 }
 
 /**
@@ -143,7 +156,7 @@ export function rootOf(
   rules: MergeRules,
   hashing: Hashing,
 ): Pick<Prepared, "root" | "ancestors"> | undefined {
-  const prepared = prepare(oldestFirst(versions), rules, hashing);
+  const prepared = prepare(oldestFirst(versions), versions, rules, hashing);
   return typeof prepared === "string" ? undefined : prepared;
 }
 
@@ -158,10 +171,15 @@ function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
   );
 }
 
-/** Parses the versions and their records. If they cannot be merged, it returns the reason instead. */
-function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing): Prepared | string {
+/** Parses the versions and their records, or returns why they cannot be merged. `all` has the tombstones too. */
+function prepare(
+  placed: readonly Placed[],
+  all: readonly MergeVersion[],
+  rules: MergeRules,
+  hashing: Hashing,
+): Prepared | string {
   const { text } = hashing;
-  const sides = [];
+  const sides: Side[] = [];
   let newest;
   for (const { version, index } of placed) {
     const content = contentOf(version, text);
@@ -172,7 +190,11 @@ function prepare(placed: readonly Placed[], rules: MergeRules, hashing: Hashing)
   }
   const { kind, source } = newest as NonNullable<typeof newest>;
   const root = new MergePath(Trail.root(RulesAt.root(rules), hashing), sides);
-  return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), like: source };
+  const recreations = new Recreations(
+    all,
+    (version) => sides.find((side) => side.version === version)?.at.node as ChangeNode,
+  );
+  return { kind, root, ancestors: new Ancestors(placed.map(({ version }) => version)), recreations, like: source };
 }
 
 /**

@@ -22,6 +22,7 @@ import { byChanges, hasCounted, mayHideChanges, partsInDoubt } from "./equal-cha
 import { isJsonList, isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
+import type { Recreations } from "./recreations.js";
 import type { RivalMoves } from "./rival-moves.js";
 import { carriedBy, carriesAny, isEditedCandidate, marksOfChanges, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
@@ -29,7 +30,7 @@ import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
 import { sameMarks, unionOf } from "../record/marks.js";
 import { boundOf, leafOf, type ChangeNode, type PathEntry, type CarriedConflict } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
-import type { PathRule } from "../values/rules.js";
+import { takesNewest, type PathRule } from "../values/rules.js";
 import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
 import { interleaved, isKeyed, putTogether, stepTo, type Parts, type Shape } from "../values/shapes.js";
 import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type MergePath } from "./merge-path.js";
@@ -48,6 +49,7 @@ export interface Outcome {
 
 export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> {
   readonly ancestors: Ancestors;
+  readonly recreations: Recreations;
   readonly rivalMoves: RivalMoves | undefined;
   /** Whether the versions are plain text, and not JSON. The rule `text` then applies by default. */
   readonly isText: boolean;
@@ -112,7 +114,32 @@ export class Walk {
     // Equal values need no merge, unless they may stand for different changes: two writers may each have changed 10 to 9.
     if (isEqual && !path.trail.rules.maySum && !mayHideChanges(sides)) return this.#take(path, sides);
     const contest = { path, sides, isEqual, isSifted };
-    return this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
+    return this.#keepCreationsApart(contest) ?? this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
+  }
+
+  /**
+   * If a side has changed a document or an object that another has removed and created again, the two conflict as
+   * wholes (recreations.ts). The sides that have the same one are still merged with each other.
+   */
+  #keepCreationsApart({ path, sides, isEqual }: Contest): Outcome | undefined {
+    const { recreations } = this.options;
+    const outlived = recreations.outlivedAmong(path, sides);
+    if (outlived.length === 0 || sides.some(isCarrier)) return undefined;
+    const current = sides.filter((side) => !outlived.includes(side));
+    // An upper bound may name a write that has changed something else. A merge by parts asks about no more than differs.
+    const hasChanged = (side: Side): boolean => current.some(({ version }) => hasUnseenEntry(side, version.clock));
+    if (path.way !== undefined && !outlived.some(hasChanged)) return undefined;
+    if (isEqual || takesNewest(path.trail.rules.rule)) return this.merge(path, current);
+
+    const merged: Side[] = [];
+    for (let left = sides; left.length > 1;) {
+      const older = recreations.outlivedAmong(path, left);
+      const group = left.filter((side) => !older.includes(side) && side.at.value !== undefined);
+      const result = group.length > 1 && path.shapeOf(group) ? this.#mergeGroup(path, group, 0) : undefined;
+      if (result?.open.length === 0) merged.push(result.side);
+      left = older;
+    }
+    return this.#ask(path, withMerged(sides, merged), "conflict", sides);
   }
 
   /**
@@ -125,7 +152,11 @@ export class Walk {
       this.#mergeSequences(contest, sequenceGroups(sides, path.trail, this.#ruleAt(path)));
     const rivals = this.options.rivalMoves?.conflictAt(path, sides, merge);
     if (rivals !== undefined) return this.#ask(path, rivals, "conflict", [...new Set([...sides, ...rivals])]);
-    return this.#mergeByParts({ ...contest, sides: taking }) ?? this.#mergeByParts(contest);
+    return (
+      this.#keepCreationsApart(contest) ??
+      this.#mergeByParts({ ...contest, sides: taking }) ??
+      this.#mergeByParts(contest)
+    );
   }
 
   #mergeAsOneValue(contest: Contest): Outcome {
@@ -329,6 +360,7 @@ export class Walk {
    */
   #mergeAlike(path: MergePath, sides: readonly Side[]): Side[] {
     const merged = alikeAmong(path, sides)
+      .filter((group) => this.options.recreations.outlivedAmong(path, group).length === 0)
       .map((group) => this.#mergeGroup(path, group, 0))
       .flatMap(({ side, open }) => (open.length === 0 ? side : []));
     const isSum = path.trail.rules.rule === "sum" && !sides.some(isCarrier);
@@ -407,9 +439,11 @@ export class Walk {
    */
   #ask(path: MergePath, sides: readonly Side[], kind: OpenPath["kind"], all = sides, groups = [sides]): Outcome {
     const { ancestors, decide, isRecorded, choice } = this.options;
+    const outlived = new Set(this.options.recreations.outlivedAmong(path, all).map(({ index }) => index));
     const candidates = groups
       .flatMap((group) => candidatesOf(group, path.trail.hashing.text))
-      .sort((a, b) => a.stamp - b.stamp);
+      .map((each) => (each.versions.every((index) => outlived.has(index)) ? { ...each, isOutlived: true } : each))
+      .sort((a, b) => Number(b.isOutlived === true) - Number(a.isOutlived === true) || a.stamp - b.stamp);
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
     if (candidates.length === 1 && sides !== all) return this.#made(draft, all);
     const carried = carriedAt(all);

@@ -63,6 +63,11 @@ const NOTES = "+3";
  * No record has a node at such a path, so earlier releases skip the moves, and drop them when they write.
  */
 const MOVES = "+m";
+/**
+ * The version's lineage is stored as a provenance too, whose path leads to no node. Its `since` has the births, and its
+ * `isExact` says whether the document was revived.
+ */
+const LINEAGE = "+b";
 
 /**
  * Names the client that made a range of a record's entries: those whose timestamps are later than the previous span's
@@ -86,6 +91,11 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
+  const { lineage } = root;
+  if (lineage !== undefined) {
+    const provenance = { ...madeUp([]), since: lineage.births, isExact: lineage.isRevived };
+    found.unshift({ tokens: [ORDER, LINEAGE], provenance });
+  }
   // A record that has a reordered list gets an annex even if there is nothing to put into it. Where a merge cannot
   // otherwise choose between two orders of a list, it prefers that of a version which has reordered the list
   // (`moversFirst` in read/orders.ts). It does so only for records with an annex, which releases before 0.4 never
@@ -157,6 +167,8 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
       node = tokens.reduce<ChangeNode | undefined>((at, token) => at?.children?.get(token), root);
     const { forgotten } = decoder;
     const read = readProvenance(reader, decoder);
+    if (tokens[0] === ORDER && tokens[1] === LINEAGE && forgotten === decoder.forgotten && read.since.length > 0)
+      root.lineage = { births: read.since, isRevived: read.isExact };
     if (node?.entry === undefined) continue;
     const provenance = extended ? node.entry.provenance && extended(node.entry.provenance, read) : read;
     // A provenance identifies each item by the exact dot of the write that inserted it. If the version's vector clock
@@ -239,7 +251,11 @@ function additionsOf({ reordered, runs: all }: Provenance): Provenance {
   const runs = all.flatMap(({ firstBorn, changed }, at) =>
     firstBorn === undefined ? [] : { ...originOf(firstBorn, at), changed, count: 1 },
   );
-  return { revision: 1, since: reordered, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+  return { ...madeUp(runs), since: reordered };
+}
+
+function madeUp(runs: readonly Run[]): Provenance {
+  return { revision: 1, since: NO_MARKS, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
 }
 
 function withAdditions(provenance: Provenance, additions: Provenance): Provenance {
@@ -262,8 +278,7 @@ function notesOf({ runs: all }: Provenance): Provenance | undefined {
     if (source > PLACED || computedBy !== 0)
       runs.push({ ...originOf(NO_MARKS, at), name: computedBy, count: source || 1 });
   }
-  if (runs.length === 0) return undefined;
-  return { revision: 1, since: NO_MARKS, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+  return runs.length === 0 ? undefined : madeUp(runs);
 }
 
 function withNotes(provenance: Provenance, notes: Provenance): Provenance {

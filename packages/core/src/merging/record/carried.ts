@@ -41,6 +41,8 @@ export interface Carried {
   readonly kind: OpenPath["kind"];
   /** Whether the value stands for changes of its own, even if another conflicting value equals it (read/equal-changes.ts). */
   readonly isEqual: boolean;
+  /** Whether another conflicting value was created in the place of this one (read/recreations.ts). */
+  readonly isOutlived: boolean;
   /**
    * The value that the path had before the conflict, as the record stores it. `{ kind: "open" }` means that it is not
    * known.
@@ -62,9 +64,10 @@ export const CANDIDATE_MARKS_MAX = 8;
 export const OWN_SETTER = -1;
 
 const OPEN: Kept = { kind: "open" };
-/** The numbers by which a carried entry tells a conflict of the kind `unknown`, and one between equal values. */
+/** The numbers by which a carried entry tells a conflict of the kind `unknown`, one between equal values, and an outlived value. */
 const UNKNOWN = 0;
 const EQUAL = 1;
+const OUTLIVED = 2;
 
 /**
  * Creates the change record's entry for a conflicting value that a write stores again, to keep the conflict open. Such
@@ -75,7 +78,7 @@ const EQUAL = 1;
  * then seem to have resolved the conflict differently, and that release still reports a conflict.
  */
 export function carriedEntry(
-  { marks, origin, stamp, setter, isComputed, edited, provenance }: MarkedCandidate,
+  { marks, origin, stamp, setter, isComputed, isOutlived, edited, provenance }: MarkedCandidate,
   value: Json | undefined,
   question: OpenPath,
   ancestor: Kept = OPEN,
@@ -87,7 +90,7 @@ export function carriedEntry(
   const kind =
     question.kind === "unknown" ? UNKNOWN : isComputed === true || hasEqualValues(question) ? EQUAL : undefined;
   const earlier = [
-    { since: edited === undefined ? marks : OWN, kept: OPEN, at: kind },
+    { since: edited === undefined ? marks : OWN, kept: OPEN, at: isOutlived === true ? OUTLIVED : kind },
     { since: origin, kept: ancestor, at: place },
   ];
   const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
@@ -122,7 +125,15 @@ export function carriedBy(entry: PathEntry | undefined): Carried | undefined {
   const { at: place = -1 } = second;
   const setter = second.since[place]?.actor.instance ?? (place < MARKS_MAX ? undefined : place - MARKS_MAX);
   const kind = first.at === UNKNOWN ? "unknown" : "conflict";
-  return { since: first.since, origin: second.since, setter, kind, isEqual: first.at === EQUAL, ancestor: second.kept };
+  return {
+    since: first.since,
+    origin: second.since,
+    setter,
+    kind,
+    isEqual: first.at === EQUAL,
+    isOutlived: first.at === OUTLIVED,
+    ancestor: second.kept,
+  };
 }
 
 /** Whether the conflict is between equal values, such as two updates that have each turned 10 into 9. */

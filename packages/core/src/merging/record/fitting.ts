@@ -11,16 +11,17 @@
  * If even the outline is too large, its oldest entries are folded into their parents (forgetting.ts).
  * design/formats/changes.md, "Size", has the exact order.
  */
+import type { TextCodec } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
 import { carriedBy } from "./carried.js";
-import { encodeRecord, type Encoding } from "./codec.js";
+import { encodeRecord, withFront, type Encoding } from "./codec.js";
 import { compactNodesMax } from "./compact.js";
 import { earlierBytes, keepDetails, type Detailed } from "./details.js";
 import type { Measures } from "./encoder.js";
 import { keptOf, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
 import { assertEntry } from "./invariants.js";
-import { MARKS_MAX, OWN, type Marks } from "./marks.js";
-import { NO_EARLIER, type ChangeNode, type PathEntry } from "./record.js";
+import { MARKS_MAX, OWN, OWN_STAMP, type Marks } from "./marks.js";
+import { boundOf, leafOf, NO_EARLIER, type ChangeNode, type Lineage, type PathEntry } from "./record.js";
 import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
 import { eachDecodedEntry } from "./stored-children.js";
 
@@ -82,6 +83,17 @@ export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
   const bytes = encodeRecord(root, encoding);
   const most = recordBytesMax(encoding.valueBytes) + sharedLimits.changesCountedBytesMax;
   return bytes.length <= most ? bytes : encodeRecord(root, encoding, true);
+}
+
+/** An encoded record that states the lineage of a written value, and otherwise says no more than a merge assumes without one. */
+export function recordOfLineage(
+  { value }: { readonly value: Uint8Array },
+  lineage: Lineage,
+  text: TextCodec,
+): Uint8Array {
+  const root = { ...leafOf(boundOf(OWN, OWN, OWN_STAMP)), lineage };
+  const encoding = { newest: 0, valueBytes: value.length, text };
+  return withFront(root, encodeRecord(root, encoding), [], encoding);
 }
 
 interface Part extends Detailed {

@@ -45,6 +45,19 @@ export interface ChangeNode {
    * write that follows the merge, and it then also sets the field `open` to `here`.
    */
   question?: CarriedConflict;
+  /** Only on the root: the version's lineage, if the annex states it. Read it with `lineageIn` (lineage.ts). */
+  lineage?: Lineage | undefined;
+}
+
+/** Which document a version belongs to, among those that have had its key (lineage.ts). */
+export interface Lineage {
+  /** The write that has created the document, or several concurrent ones whose documents were merged. */
+  readonly births: Marks;
+  /**
+   * Whether a save has brought the document back after it had expired, or may have been deleted. Another creation of
+   * the key is then its successor, and no concurrent creation of the same document.
+   */
+  readonly isRevived: boolean;
 }
 
 /** A conflict, with what a write needs to carry it over into its new versions (carried.ts). */
@@ -179,7 +192,7 @@ export interface Earlier {
    * carried.ts). Such an entry always has two `Earlier` objects:
    * - In the first, the field gives the kind of conflict. Undefined means that concurrent writes are known to have
    *   changed the path. 0 means that the versions differ, but it is not known which of them changed it. 1
-   *   means that the writes have made different changes with equal results.
+   *   means that the writes have made different changes with equal results. 2 means that this value is outlived.
    * - In the second, `since` lists the writes that set the conflicting value, and the field is an index into that list.
    *   It selects the dot whose node is reported as having set the value. Undefined means that this node is not known.
    */

@@ -27,7 +27,7 @@ import { Cursor } from "../record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } from "../record/record.js";
 import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
-import { encodedRecord, recordChanges, recordedWith } from "./recording.js";
+import { encodedRecord, lineageOfValue, recordChanges, recordedWith } from "./recording.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { inSameOrder } from "../values/shapes.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
@@ -60,7 +60,9 @@ export function besideConflicts(
 ): (Written & { readonly writer?: string | undefined })[] {
   const { text, encode = (value) => bytesOfText(printJson(value), text) } = options;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const merge = versions.length > 1 ? mergeForWrite(versions, "json", rules, options) : undefined;
+  // The tombstones come last, because the conflicting values refer to `versions` by their indexes.
+  const all = [...versions, ...read.filter(({ deleted }) => deleted === true)];
+  const merge = versions.length > 1 ? mergeForWrite(all, "json", rules, options) : undefined;
   const after = merge?.node && contentOf(written, text);
   if (merge?.node === undefined || after?.kind !== "json") {
     const { value, contentType } = written;
@@ -74,7 +76,9 @@ export function besideConflicts(
   const recorded = (version: Written, value: Json, carrying: Carrying, how: RecordOptions): Written => {
     const recorder = new Recorder(how, false, carrying);
     const root = recordedWith(recorder, trail, Cursor.root(draft, copyOf(node)), value, how);
-    return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
+    const lineage = how.lineage ?? lineageOfValue(merge, all, value);
+    const changes = root && isRecorded ? encodedRecord({ root, lineage }, versions, version, rules, how) : undefined;
+    return { ...version, changes };
   };
 
   /** Maps each conflict that the write leaves open to the same conflict with the values that it has after the write. */

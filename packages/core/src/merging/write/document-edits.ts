@@ -33,6 +33,11 @@ import { editOfBase, withDerived } from "./edit-of-base.js";
 import { keptExpiry, type Expiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
+import { DOCUMENT_GONE, isReadOutlived, revivedLineage, revives, standInsFor } from "./outlived-reads.js";
+import { editsObject, objectsRecreatedSince, Recreations } from "../read/recreations.js";
+import { joinedLineage } from "../record/lineage.js";
+import { recordOfLineage } from "../record/fitting.js";
+import type { Lineage } from "../record/record.js";
 import { isOvertaken } from "./overtaken.js";
 import { recordOfForgottenRead, unreachedRead } from "./forgotten-reads.js";
 import { initialOfPatch, meaningOfPatch, patched } from "./patching.js";
@@ -129,7 +134,10 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     if (input.attempt === "done") return ok({ versions: [], keepsContext: wasMergedIntoAnother(input) });
     if (hasLost(input)) return UPDATE_LOST;
     if (input.argument.ifExists === true && valuesOf(input.versions).length === 0) return NO_VALUE;
-    const editor = new Editor(input, primitives);
+    const { action } = input.argument;
+    const isOutlived = (action === "put" || action === "decide") && isReadOutlived(input, primitives.text);
+    if (isOutlived === true) return DOCUMENT_GONE;
+    const editor = new Editor(input, primitives, isOutlived === "perhaps");
     const made = editor[input.argument.action]();
     const mayDiscard = isKeptInHistory(input.argument);
     return made.ok ? ok({ versions: made.value, mayDiscard, keepsContext: editor.keepsContext }) : made;
@@ -187,6 +195,8 @@ class Editor {
   constructor(
     private readonly input: Input,
     private readonly primitives: Primitives,
+    /** Whether the document that the write has read may be the predecessor of the key's present one. */
+    private readonly mayBeOutlived: boolean,
   ) {
     const { text, keyedHash, mergeText } = primitives;
     const hasHistory = input.changes !== "off" && isKeptInHistory(input.argument);
@@ -201,6 +211,8 @@ class Editor {
   #isOvertaken(): boolean {
     const { argument, versions, seen, rules, isFromQuorum, isSearchComplete } = this.input;
     if (!isFromQuorum || !isSearchComplete || seen?.versions === undefined || seen.versions === versions) return false;
+    // Should an earlier attempt turn up, it is in conflict with the document that was created in the place of its own.
+    if (this.input.vector.dominates(seen.context.vector) && isReadOutlived(this.input, this.#options.text)) return true;
     const written = this.#parsed(argument, "value");
     if (!written.ok || argument.only !== undefined) return false;
     return isOvertaken(
@@ -253,9 +265,11 @@ class Editor {
     const buried = base && typeof start === "object" ? this.#buriedBy(start, base, content.value) : undefined;
     if (buried !== undefined) return buried;
     const parsed = { bytes: value, value: content.value };
+    const isRevival = argument.action === "put" && (this.mayBeOutlived || revives(this.input, seen.context));
+    const lineage = isRevival ? revivedLineage(base?.versions ?? [], this.#options.text) : undefined;
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, parsed })
-      : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, parsed, lineage })
+      : [{ ...this.#afterForgottenRead(written, seen.context, lineage), ...expiry }];
     // Tag the version with the write's operation ID, so that only one is kept if a retry has created a second. Not if
     // the value may have counters: a later write may already include one attempt's increment in its number, and the
     // other attempt must stay visible to the merge, which uses the receipts of both to count the increment once.
@@ -398,12 +412,16 @@ class Editor {
    * Returns undefined if the key has no document, or if this node has missed a write that the client has read. The
    * merge would then conclude that the missed write had been undone.
    */
-  #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): Versions | undefined {
+  #appliedToPresent(base: Json, saved: Json, context: CausalContext, expiry: Expiry): Versions | undefined {
+    const { vector } = context;
     const { versions, rules } = this.input;
     const { text } = this.#options;
     const current = this.#baseOf(versions);
     const shown = this.input.vector.dominates(vector) ? this.#show(current.versions) : undefined;
     if (shown === undefined) return undefined;
+    const recreated = objectsRecreatedSince(vector, current.versions, rules, this.#options);
+    if (recreated.some((steps) => editsObject(base, saved, steps)))
+      return ok(this.#besidePresent(base, context, expiry));
     const open =
       shown.questions.length > 0 ? mergeForWrite(valuesOf(current.versions), "json", rules, this.#options) : undefined;
     const unseen = open?.questions.filter(({ candidates }) =>
@@ -433,10 +451,24 @@ class Editor {
     return ok([...made, ...this.#write(beside, writtenOf(disputed.value), expiry, { initial: disputed.ancestor })]);
   }
 
-  #afterForgottenRead(written: Written, context: CausalContext): NewVersion {
+  /**
+   * Stores a put as an edit of the `base` that it has sent, and as a sibling of the present document. A merge of their
+   * records can then tell an object from its predecessor, which a comparison of their values cannot.
+   */
+  #besidePresent(base: Json, context: CausalContext, expiry: Expiry): NewVersion[] {
+    const { argument, versions } = this.input;
+    const { current } = Recreations.among(versions, this.#options.text);
+    const lineage = joinedLineage(current.map((each) => each.lineage));
+    const read = { versions: standInsFor(context), replaces: withoutRaced(context, versions) };
+    return [...this.#mergedBefore(undefined), ...this.#write(read, argument, expiry, { initial: base, lineage })];
+  }
+
+  #afterForgottenRead(written: Written, context: CausalContext, lineage: Lineage | undefined): NewVersion {
     const { argument, versions, rules } = this.input;
     const { writer } = argument;
-    const changes = recordOfForgottenRead(versions, { ...written, context, writer }, rules, this.#options);
+    const changes = lineage
+      ? recordOfLineage(written, lineage, this.#options.text)
+      : recordOfForgottenRead(versions, { ...written, context, writer }, rules, this.#options);
     return { ...written, changes, writer, replaces: withoutRaced(context, versions) };
   }
 

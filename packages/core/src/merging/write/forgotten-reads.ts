@@ -15,13 +15,15 @@
  * touched that field. So the node merges the put with the other versions in advance, to find such conflicts. At each,
  * the record gives the put's value the timestamp of the read, which is in the put's context, and Oslo is shown.
  *
- * The record also gives identities to the elements of a list without ids (sequences/forgotten-lists.ts). It says
- * nothing else.
+ * The record also gives identities to the elements of a list without ids (sequences/forgotten-lists.ts). It keeps
+ * an object apart from one that was created in its place, and says nothing else.
  */
 import { fail, type Outcome } from "../../base/failure.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { CausalContext } from "../../versions/context.js";
 import { mergeVersions } from "../read/merge.js";
+import { objectsRecreatedSince } from "../read/recreations.js";
+import { bornAt } from "../record/births.js";
 import { withFront } from "../record/codec.js";
 import { contentOf, recordOf } from "../record/contents.js";
 import { fitted } from "../record/fitting.js";
@@ -32,9 +34,10 @@ import { provenanceOfForgotten } from "../sequences/forgotten-lists.js";
 import { contentsOf, sequenceOf, type Sequence } from "../sequences/sequence.js";
 import type { MergeVersion, Place, RecordOptions } from "../types.js";
 import { valueAt } from "../values/answers.js";
-import { isJsonList } from "../values/json.js";
+import { isJsonList, isJsonObject } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { Shape } from "../values/shapes.js";
+import { DOCUMENT_GONE, HANDOFF_MS } from "./outlived-reads.js";
 import type { FunctionInput } from "./versions-function.js";
 
 export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType"> {
@@ -54,9 +57,6 @@ const VERSIONS_MAX = 32;
  */
 const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
 
-/** A write that no replica has after this time, although all of them respond, is not on its way to them either. */
-const HANDOFF_MS = 60_000;
-
 /**
  * Refuses a save whose read has returned writes that this node has never received (I1722). The node knows neither the
  * conflicts nor the expiry that the writer has seen, and the save would replace them all the same.
@@ -67,7 +67,7 @@ export function unreachedRead(input: FunctionInput<unknown>, read: CausalContext
   const { vector, isFromQuorum, isSearchComplete, nowMs } = input;
   if (vector.dominates(read.vector) || (vector.isEmpty && isFromQuorum)) return undefined;
   return isFromQuorum && isSearchComplete === true && nowMs - stampMs(read.stamp) > HANDOFF_MS
-    ? fail("condition-failed", "the document that this save has read is gone, and another has its key; read again")
+    ? DOCUMENT_GONE
     : fail("quorum-not-met", "no replica that responds has the version that this save has read; try again");
 }
 
@@ -129,7 +129,20 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, { steps }).entry = { ...boundOf(OWN, OWN, OWN_STAMP), provenance };
     hasList = true;
   }
-  if (latest === undefined && !hasList) return undefined;
+  // The writer cannot have read an object that was created after its read. So it has saved that object's predecessor,
+  // which was born in the writes that it has seen, and the two must not be merged member by member (I2701).
+  const saved = contentOf({ value, contentType }, options.text);
+  const [birth] = Array.from(context.vector.entries(), ([actor, n]) => ({ actor, n })).filter((dot) =>
+    others.every(({ clock }) => clock.covers(dot)),
+  );
+  const recreated = objectsRecreatedSince(context.vector, others, rules, options).filter(
+    (steps) => birth !== undefined && saved.kind === "json" && isJsonObject(valueAt(saved.value, steps)),
+  );
+  for (const steps of recreated) {
+    const entry = { ...boundOf(OWN, OWN, OWN_STAMP), isExact: true, earlier: bornAt(birth && [birth]) };
+    Object.assign(nodeAt(root, trail, { steps }), leafOf(entry));
+  }
+  if (latest === undefined && !hasList && recreated.length === 0) return undefined;
   const encoding = { newest, valueBytes: value.length, text: options.text };
   const writers = writer === undefined || latest === undefined ? [] : [{ stamp: latest, writer }];
   return withFront(root, fitted(root, { ...encoding, read: NO_MARKS }), writers, encoding);

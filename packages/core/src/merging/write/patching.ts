@@ -135,7 +135,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
       isSettled,
       intent: "assign",
     } as const;
-    const merge = versions.length === 0 ? undefined : mergeVersions(versions, rules, options);
+    const merge = versions.length === 0 ? undefined : mergeVersions(input.versions, rules, options);
     const json = merge?.kind === "json" ? merge : undefined;
     const old = json?.bytes && { bytes: json.bytes, contentType: json.contentType };
     if (input.attempt === "done") {

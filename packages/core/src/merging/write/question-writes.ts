@@ -369,7 +369,7 @@ function edited(
   next: Json,
   intent: Intent,
 ): MarkedCandidate[] {
-  if (!isOfKind(rival.value, next)) return [rival];
+  if (!isOfKind(rival.value, next) || rival.isOutlived === true) return [rival];
   const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, intent.isCounted);
   const hasChanges =
     ancestor && !intent.isRelative && hasChangesOfRival([ancestor.value, rival.value, next], trail.rules);

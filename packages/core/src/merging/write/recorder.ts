@@ -248,7 +248,9 @@ export class Recorder {
  * A counter gets `open` in any case. The merge of counters needs it to recognize that two writers have resolved the
  * conflict with the same number.
  */
-function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
+function keptOfOpen({ rules: { rule }, parent }: Trail, { node }: Cursor): Kept | undefined {
+  // The choice between an object and its predecessor counts as a creation, so that late changes of either stay apart.
+  if (parent !== undefined && node?.question?.candidates.some(({ isOutlived }) => isOutlived)) return FORGOTTEN;
   return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
 }
 

@@ -19,7 +19,8 @@ import { addIdleCounters } from "../record/idle-counters.js";
 import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "../record/marks.js";
 import { withoutNameless } from "../record/nameless.js";
 import { boundOf, creationOf, leafOf } from "../record/record.js";
-import type { ChangeNode } from "../record/record.js";
+import type { ChangeNode, Lineage } from "../record/record.js";
+import { CREATED, joinedLineage, lineageIn, stateLineage } from "../record/lineage.js";
 import { thinReceipts } from "../record/receipts.js";
 import { Skimmer } from "../record/skimming.js";
 import { Trail } from "../record/trail.js";
@@ -27,13 +28,19 @@ import { withCounters, withLists } from "./creations.js";
 import { recordedFromStart } from "./derived.js";
 import { noteIntents } from "./intents.js";
 import { Recorder } from "./recorder.js";
-import type { Json } from "../values/json.js";
+import { sameJson, type Json } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
 import { contentOf, recordOf } from "../record/contents.js";
 import { writerSpans } from "../record/writers.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
+
+/** A change record before its encoding, and the lineage of its version if that is known. */
+interface Recorded {
+  readonly root: ChangeNode;
+  readonly lineage: Lineage | undefined;
+}
 
 /**
  * Makes the encoded change record for a write of `written`. `read` must have all versions that the writer's read
@@ -65,8 +72,8 @@ export function recordOfWrite(
   // increments would not add up.
   if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const root = changedRecord(read, versions, written, rules, options, skimmer);
-  return root && encodedRecord(root, versions, written, rules, options);
+  const { root, lineage } = changedRecord(read, versions, written, rules, options, skimmer) ?? {};
+  return root && encodedRecord({ root, lineage: options.lineage ?? lineage }, versions, written, rules, options);
 }
 
 /**
@@ -74,7 +81,7 @@ export function recordOfWrite(
  * names and its provenances. Modifies `root`.
  */
 export function encodedRecord(
-  root: ChangeNode,
+  { root, lineage }: Recorded,
   versions: readonly MergeVersion[],
   written: Written,
   rules: MergeRules,
@@ -107,6 +114,7 @@ export function encodedRecord(
     text,
     beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
+  stateLineage(root, lineage);
   const undecoded = versions.length === 1 && inherited.has("names") ? "names" : "nothing";
   return withFront(
     root,
@@ -124,10 +132,11 @@ function changedRecord(
   rules: MergeRules,
   options: RecordOptions,
   skimmer: typeof Skimmer | undefined,
-): ChangeNode | undefined {
+): Recorded | undefined {
   const { text } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
   const record = only && recordOf(only, text, skimmer);
+  let lineage = record === undefined ? CREATED : lineageIn(record);
   const parsed = options.parsed?.bytes === written.value ? options.parsed.value : undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
   const few =
@@ -137,7 +146,7 @@ function changedRecord(
       ? narrowed(only.value, written.value, trail, record, parsed)
       : undefined;
   if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
-    return record;
+    return record && { root: record, lineage };
   const known = few === undefined ? parsed : few[1];
   const next = known === undefined ? contentOf(written, text) : ({ kind: "json", value: known } as const);
   if (next.kind === "bytes") return undefined;
@@ -145,7 +154,7 @@ function changedRecord(
     const creation = withCounters(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
     const root = withLists(trail, creation, next.value, OWN_PAST, options);
     noteIntents(root, [{ trail, old: Cursor.root(undefined, root), next: next.value }], options);
-    return root;
+    return { root, lineage };
   }
 
   let base: Cursor | undefined;
@@ -157,13 +166,33 @@ function changedRecord(
     const since = unionOf(read.map(({ dot }) => [dot]));
     base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
   } else if (only === undefined) {
-    const merged = mergeForWrite(versions, next.kind, rules, options);
+    const merged = mergeForWrite(read, next.kind, rules, options);
+    lineage = merged && lineageOfValue(merged, read, next.value);
     base = merged?.node && Cursor.root(merged.draft, merged.node);
   } else {
     const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
     base = content.kind === next.kind ? Cursor.root(content.value, record as ChangeNode) : undefined;
   }
-  return base && recordedWith(new Recorder(options, next.kind === "text"), trail, base, next.value, options);
+  const root = base && recordedWith(new Recorder(options, next.kind === "text"), trail, base, next.value, options);
+  return root && { root, lineage };
+}
+
+/**
+ * The lineage of a version with this value, which is written after a `merge` of the versions `read`. If a document is in
+ * conflict with its predecessor, the version continues the predecessor only if it has exactly that value.
+ */
+export function lineageOfValue(
+  { questions, recreations }: NonNullable<ReturnType<typeof mergeForWrite>>,
+  read: readonly MergeVersion[],
+  value: Json,
+): Lineage | undefined {
+  const candidates = questions.find(({ steps, order }) => steps.length === 0 && order === undefined)?.candidates;
+  const chosen = candidates?.findLast((each) => sameJson(each.value, value));
+  const continued =
+    chosen?.isOutlived === true
+      ? recreations.all.filter(({ version }) => chosen.versions.includes(read.indexOf(version)))
+      : recreations.current;
+  return joinedLineage(continued.map(({ lineage }) => lineage));
 }
 
 /**

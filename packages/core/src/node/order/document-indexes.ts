@@ -21,7 +21,7 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * because a write removes a key's old entries by computing them again, and so would miss those that the earlier release
  * stored.
  */
-const MERGE_VERSION = 5;
+const MERGE_VERSION = 6;
 /**
  * The version that goes into the ID by which members name an index in their queries to each other. It stays the same
  * across releases where possible, so that finds work during a rolling upgrade.

@@ -16,6 +16,8 @@ export interface Change {
   readonly user: number;
   readonly sort: string;
   readonly votes: 0 | 1;
+  /** The marks of the item that its user has changed. They tell which creation of the item was meant. */
+  readonly saw: readonly string[];
   /** Set for a delete: the marks that its user saw. */
   readonly deletes?: readonly string[];
   /** A list has reported it as kept, or as saved. */
@@ -56,6 +58,7 @@ export class Changes {
       const changes = this.all.filter((each) => each.sort === sort);
       const document = stored.get(sort);
       this.#judgeMarks(sort, changes, document);
+      if (document !== undefined) this.#judgeCreation(sort, changes, document.value);
       // A user who deletes an item and creates it again subtracts the votes of the others.
       if (document !== undefined && changes.every(({ deletes }) => deletes === undefined))
         this.#judgeSum(sort, changes, document.value);
@@ -79,6 +82,20 @@ export class Changes {
       if (deletes !== undefined && document !== undefined && !mayStay)
         this.ledger.report("kept-changes-arrive", `${sort} has outlasted the delete ${name} of user ${user}`);
     }
+  }
+
+  /**
+   * Only a delete removes marks. So an item that has a change must also have the marks that its user saw, unless the user
+   * has chosen to save it again (I2700).
+   */
+  #judgeCreation(sort: string, changes: readonly Change[], { marks }: Dish): void {
+    const chosen = changes.some(({ repeats }) => repeats !== undefined);
+    for (const { name, user, saw } of chosen ? [] : changes)
+      if (name in marks && saw.length > 0 && !saw.some((each) => each in marks))
+        this.ledger.report(
+          "a-change-reaches-its-creation",
+          `${sort} has ${name} of user ${user}, meant for the item with ${saw.join()}`,
+        );
   }
 
   #judgeSum(sort: string, changes: readonly Change[], { votes, marks }: Dish): void {

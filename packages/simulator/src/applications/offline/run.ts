@@ -17,7 +17,7 @@ import { PageLine } from "../page-line.js";
 import { advanceDate, inVirtualTime, played, replace, sleep } from "../virtual-time.js";
 import { Browser } from "./browser.js";
 import { Changes, type Dish } from "./changes.js";
-import { BUCKET, CRASHES, KEY, MODEL, QUESTIONS, REOPENED, SETTINGS, Tab, type Owner } from "./tab.js";
+import { BUCKET, CRASHES, KEY, MODEL, QUESTIONS, REFUSALS, REOPENED, SETTINGS, Tab, type Owner } from "./tab.js";
 
 export const TUNNELS = "tunnels of a week that began during a save";
 export const TUNNELS_ASKED = "tunnels of a week that ended in a question";
@@ -35,6 +35,7 @@ export const offlineEvents: readonly string[] = [
   STORES_CLEARED,
   FILLED_IN_FLIGHT,
   QUESTIONS,
+  REFUSALS,
   TUNNELS,
   TUNNELS_ASKED,
 ];

@@ -15,6 +15,7 @@ export const MODEL = { ...SETTINGS, initial: { title: "", votes: 0, marks: {} } 
 
 export const CRASHES = "tabs that have crashed";
 export const REOPENED = "lists that were opened again in their page";
+export const REFUSALS = "saves of an item that was created again";
 export const QUESTIONS = "items that have reported outcome-unknown";
 
 /** The first are never deleted, so their sums can be checked. */
@@ -90,7 +91,13 @@ export class Tab implements Process {
     const shown = list.items.find((item) => item.sort === sort)?.value;
     const isDelete = shown !== undefined && PASSING.includes(sort) && rng.chance(0.25);
     const votes = !isDelete && rng.chance(0.6) ? 1 : 0;
-    const change = changes.add({ user, sort, votes, ...(isDelete && { deletes: Object.keys(shown.marks) }) });
+    const change = changes.add({
+      user,
+      sort,
+      votes,
+      saw: Object.keys(shown?.marks ?? {}),
+      ...(isDelete && { deletes: Object.keys(shown.marks) }),
+    });
     this.#tell(`${isDelete ? "deletes" : `adds ${votes} to`} ${sort} as ${change.name}, from ${JSON.stringify(shown)}`);
     if (isDelete) list.delete(sort);
     else
@@ -106,9 +113,11 @@ export class Tab implements Process {
   answer(): void {
     const { list, user } = this;
     for (const { sort, value, error } of list?.items ?? []) {
-      if (list === undefined || error?.code !== "outcome-unknown") continue;
-      user.world.ledger.mark(QUESTIONS);
-      user.questions++;
+      // Only an item that users delete can have a successor, which refuses the save.
+      const isRefused = error?.code === "condition-failed" && PASSING.includes(sort);
+      if (list === undefined || error === undefined || (error.code !== "outcome-unknown" && !isRefused)) continue;
+      user.world.ledger.mark(isRefused ? REFUSALS : QUESTIONS);
+      if (!isRefused) user.questions++;
       const isAgain = user.rng.chance(0.5);
       this.#tell(`${isAgain ? "saves again" : "discards"} after: ${error.message}`);
       for (const change of user.changes.inDoubt(user.at, sort, value))

@@ -53,7 +53,7 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     const values = versions.flatMap(({ value, contentType = "", history }) =>
       value ? { value, contentType, history } : [],
     );
-    const copies = copiesOf(values, { vector, keepsOthers }, hashing);
+    const copies = copiesOf(values, { vector, keepsOthers, versions: standing }, hashing);
     return ok({
       versions: versions.map((version, at) => {
         const { history: _, ...each } = version;

@@ -1,0 +1,68 @@
+/**
+ * Keeps a save from reaching a document or an object that was created after its read, in the place of the one that it
+ * has read (I2700, I2701).
+ */
+import type { TextCodec } from "../../base/bytes.js";
+import { fail } from "../../base/failure.js";
+import { NO_STAMP, stampMs } from "../../base/hlc.js";
+import type { CausalContext } from "../../versions/context.js";
+import { creationStamp } from "../../versions/creation-stamp.js";
+import type { Sibling } from "../../versions/sibling.js";
+import { Recreations } from "../read/recreations.js";
+import { joinedLineage, knows, REVIVED } from "../record/lineage.js";
+import type { Lineage } from "../record/record.js";
+import type { FunctionInput } from "./versions-function.js";
+
+export const DOCUMENT_GONE = fail(
+  "condition-failed",
+  "the document that this write has read was deleted or has expired, and another one has its key; read again",
+);
+
+/** A write that no replica has after this time, although all of them respond, is not on its way to them either. */
+export const HANDOFF_MS = 60_000;
+
+/**
+ * Whether the key has another document than the one that the write has read.
+ *
+ * The result is `perhaps` if the replicas that have responded know nothing of the read. Then its document was either
+ * deleted and garbage collected, or it was created concurrently with theirs, and has not arrived yet.
+ */
+export function isReadOutlived(input: FunctionInput<unknown>, text: TextCodec): boolean | "perhaps" {
+  const { seen, versions, vector, isFromQuorum, isSearchComplete, nowMs } = input;
+  if (seen === undefined || seen.versions?.every(({ deleted }) => deleted) === true) return false;
+  const read = seen.context;
+  if (versions.every(({ deleted, dot }) => deleted || read.vector.covers(dot))) return false;
+  const recreations = Recreations.among(versions, text);
+  if (!recreations.isNewTo(read.vector)) return false;
+  if (vector.dominates(read.vector) || recreations.all.some(({ lineage }) => knows(read.vector, lineage))) return true;
+  // A document that is older than the read was not created in the place of the read's.
+  if (versions.some((each) => !each.deleted && creationStamp(each) < read.stamp)) return false;
+  return (isFromQuorum && (isSearchComplete === true || nowMs - stampMs(read.stamp) > HANDOFF_MS)) || "perhaps";
+}
+
+/**
+ * Whether a save brings back the document of its `read`, which has expired, or whose tombstone was garbage collected.
+ * Another site may have created the key anew meanwhile, and no clock would show which document is the older one.
+ */
+export function revives({ versions, vector, isFromQuorum }: FunctionInput<unknown>, read: CausalContext): boolean {
+  const hasReadValue = read.stamp !== NO_STAMP && !read.vector.isEmpty;
+  return hasReadValue && versions.length === 0 && (isFromQuorum || vector.dominates(read.vector));
+}
+
+/** The lineage of a save that has edited the versions `read`, and must not merge with a document that it has not seen. */
+export function revivedLineage(read: readonly Sibling[], text: TextCodec): Lineage {
+  const own = joinedLineage(Recreations.among(read, text).current.map(({ lineage }) => lineage));
+  return own === undefined ? REVIVED : { births: own.births, isRevived: true };
+}
+
+/**
+ * Tombstones that stand for the writes which a read has seen. A save whose read is forgotten can be recorded after
+ * them, as an edit of the `base` that it has sent, just as a creation is recorded as an edit of `initial`.
+ */
+export function standInsFor({ vector, stamp }: CausalContext): Sibling[] {
+  const origin = { node: "", fallback: false, context: true };
+  const value = new Uint8Array();
+  return Array.from(vector.entries(), ([actor, n]) => {
+    return { dot: { actor, n }, clock: vector, stamp, deleted: true, contentType: "", value, origin };
+  });
+}
