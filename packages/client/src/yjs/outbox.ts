@@ -2,10 +2,11 @@
  * Collects the changes of a Y.Doc that did not come from the cluster, and writes them. It keeps each change until it is
  * known to be stored, that is, until the provider's watch of the document or a read has shown it.
  */
-import type * as Y from "yjs";
+import * as Y from "yjs";
+import type { CreationMarks } from "./creation-marks.js";
 import type { StoredDoc, Writing } from "./stored-doc.js";
 import { isTidying, type Change } from "./tidying.js";
-import { batchOf, heldBackIn } from "./updates.js";
+import { batchOf, heldBackIn, merged } from "./updates.js";
 
 export interface Pending extends Change {
   /** The change's sequence number among the changes that this provider has queued for saving, from 1. */
@@ -51,6 +52,13 @@ export class Outbox {
    * makes the provider write it back.
    */
   isApplying = false;
+  /**
+   * Set if the Y.Doc has got a local copy that was once stored, and the cluster is not known to have that document still.
+   * The copy's changes are queued only once it is (I2702).
+   */
+  hasCopyInDoubt = false;
+  /** The mark that the next write adds to the document. */
+  #mark: Pending | undefined;
   #sending: Batch | undefined;
   /**
    * The sequence number of the last change that `sendRest` has sent early for an unloading page. Another call sends
@@ -71,6 +79,7 @@ export class Outbox {
   constructor(
     readonly doc: Y.Doc,
     readonly origin: unknown,
+    readonly marks: CreationMarks,
     readonly onChange: () => void,
   ) {
     this.#heldBack = heldBackIn(doc);
@@ -109,8 +118,15 @@ export class Outbox {
    * (`dueNumber`). After a failure, the next call continues to write the same update.
    */
   async send(stored: StoredDoc, signal: AbortSignal, isWatched: boolean): Promise<void> {
+    if (this.#sending === undefined && this.#mark === undefined && this.marks.of(this.doc).length === 0) {
+      this.#mark = { update: this.marks.create(), isEdit: false, number: this.#due[0]?.number ?? 0 };
+      this.unsent.unshift(this.#mark);
+    }
     const batch = (this.#sending ??= this.#batchOf(this.#due, stored, signal, isWatched));
     await batch.write();
+    // The document gets its mark only now, because a copy with a mark that was never stored would count as deleted.
+    if (this.#mark !== undefined && batch.changes.includes(this.#mark))
+      Y.applyUpdate(this.doc, this.#mark.update, this.origin);
     const sent = new Set(batch.changes);
     this.unsent = this.unsent.filter((change) => !sent.has(change));
     this.written.push(batch);
@@ -147,12 +163,17 @@ export class Outbox {
   }
 
   #batchOf(changes: Pending[], stored: StoredDoc, signal: AbortSignal, isWatched: boolean): Batch {
-    const updates = changes.map(({ update }) => update);
-    return { ...stored.writing(batchOf(updates, this.doc), 0, { signal }), changes, isWatched };
+    const updates = changes.flatMap((change) => (change === this.#mark ? [] : change.update));
+    const mark = changes.find((change) => change === this.#mark)?.update;
+    const update = mark === undefined ? batchOf(updates, this.doc) : merged([batchOf(updates, this.doc), mark]);
+    return { ...stored.writing(update, 0, { signal }), changes, isWatched };
   }
 
-  readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
-    if (origin !== this.origin && !this.isWaiting) this.add([{ update, isEdit: this.#isEdit }]);
+  readonly #onUpdate = (update: Uint8Array, origin: unknown, _: Y.Doc, { local }: Y.Transaction): void => {
+    if (origin === this.origin || this.isWaiting) return;
+    if (local || this.marks.in([update]).length === 0) return this.add([{ update, isEdit: this.#isEdit }]);
+    this.hasCopyInDoubt = true;
+    this.onChange();
   };
 
   readonly #onTransaction = (transaction: Y.Transaction): void => {

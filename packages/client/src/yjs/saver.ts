@@ -10,10 +10,12 @@ import { KvorumError } from "@kvorum/client";
 import * as Y from "yjs";
 import { wakeAfter } from "../base/waits/time.js";
 import { Chore, codeOf } from "./chore.js";
+import { CreationMarks } from "./creation-marks.js";
 import { warnOf } from "./events.js";
 import type { Entries, Item } from "./items.js";
 import { Outbox, type Batch } from "./outbox.js";
 import type { StoredDoc } from "./stored-doc.js";
+import type { Change } from "./tidying.js";
 import { deletedBy, missingIn } from "./updates.js";
 import { Waiters } from "./waiters.js";
 
@@ -82,6 +84,8 @@ export class Saver {
    */
   #refusedNumber = 0;
   #hasWarned = false;
+  /** Whether the document was deleted, and another one has its key. No edit can then bring it back. */
+  #isReplaced = false;
 
   constructor(readonly plan: SaverPlan) {
     const { doc, origin, signal } = plan;
@@ -92,7 +96,13 @@ export class Saver {
     this.#sending = new Chore({ work: () => this.#send(), timesMs: [30, 30, 10_000], signal, onFailure });
     const timesMs = [WATCH_PATIENCE_MS, WATCH_PATIENCE_MS, 10_000] as const;
     this.#confirming = new Chore({ work: () => this.#confirm(), timesMs, signal, onFailure });
-    this.outbox = new Outbox(doc, origin, () => this.#advance());
+    this.outbox = new Outbox(doc, origin, new CreationMarks(plan.stored.name), () => {
+      if (!this.outbox.hasCopyInDoubt || this.#loss !== undefined) return this.#advance();
+      this.#mustCompare = true;
+      this.#setLoss(true);
+      if (this.entries === undefined) this.#advance();
+      else this.review();
+    });
     signal.addEventListener("abort", () => this.#loss?.cancel());
   }
 
@@ -120,6 +130,7 @@ export class Saver {
   async finish(isPatient: boolean): Promise<void> {
     const { outbox } = this;
     if (!this.isOwing) return;
+    if (this.#isReplaced && this.#loss?.error !== undefined) throw this.#loss.error;
     this.saveNow();
     if (outbox.isWaiting) await this.#until(() => !outbox.isWaiting, isPatient);
     const { lastNumber } = outbox;
@@ -203,13 +214,15 @@ export class Saver {
     const present: Item[] = [];
     const entries = await stored.read(signal, (item) => present.push(item)).finally(() => doc.off("update", note));
     signal.throwIfAborted();
-    const missing = missingIn([...entries.updates, ...recent, ...outbox.unsent.map(({ update }) => update)], doc);
+    const updates = [...entries.updates, ...recent, ...outbox.unsent.map(({ update }) => update)];
+    const missing = missingIn(updates, doc);
     outbox.isWaiting = false;
-    if (isFirst) outbox.add(missing);
+    outbox.hasCopyInDoubt ||= isFirst;
+    if (outbox.hasCopyInDoubt) this.#compare(updates, missing);
     // While a watch is running, its events decide whether the cluster has lost content, because they are more current
     // than this read. The exception is content that is missing while the user has an edit that is not yet known to be
     // stored. Such an edit must then store the whole document again.
-    else if (this.entries === undefined || (missing.length > 0 && this.#hasEdit)) this.#setLoss(missing.length > 0);
+    else if (this.entries === undefined || (missing.length > 0 && this.#hasEdit)) this.#compare(updates, missing);
     if (isFirst && !this.isFollowed) this.pause();
     use?.(entries, present);
     this.#advance(written);
@@ -258,7 +271,8 @@ export class Saver {
     if (this.#mustCompare) {
       const unseen = outbox.written.flatMap((batch) => (seen.includes(batch) ? [] : batch.changes));
       const coming = [...unseen, ...outbox.unsent].map(({ update }) => update);
-      this.#setLoss(missingIn([...entries.updates, ...coming], this.plan.doc).length > 0);
+      const updates = [...entries.updates, ...coming];
+      this.#compare(updates, missingIn(updates, this.plan.doc));
       // The comparison above has assumed that the cluster has the written batches which the watch has not reported yet.
       // They may have been deleted too, so if there are any, compare again next time.
       this.#mustCompare = outbox.batches.length > seen.length;
@@ -275,6 +289,21 @@ export class Saver {
     if (this.outbox.isWaiting || this.plan.doc.store.clients.size === 0) return;
     this.#setLoss(true);
     this.#advance();
+  }
+
+  /**
+   * Takes note of the `missing` changes, which the Y.Doc has and the stored or coming `updates` lack. Those of a local
+   * copy still have to be saved, unless its document was deleted. Any others are lost.
+   */
+  #compare(updates: readonly Uint8Array[], missing: readonly Change[]): void {
+    const { outbox } = this;
+    const fate = missing.length === 0 ? "stored" : outbox.marks.fateOf(this.plan.doc, updates);
+    const isUnsaved = outbox.hasCopyInDoubt && fate === "stored";
+    this.#isReplaced = fate === "replaced";
+    this.#setLoss(missing.length > 0 && !isUnsaved);
+    if (!isUnsaved) return;
+    outbox.hasCopyInDoubt = false;
+    outbox.add(missing);
   }
 
   get #hasEdit(): boolean {
@@ -329,7 +358,7 @@ export class Saver {
    */
   #advance(confirmed: readonly Batch[] = []): void {
     const { outbox, plan } = this;
-    if (this.#loss !== undefined && !plan.isReadOnly && this.#hasEdit) this.#storeAgain();
+    if (this.#loss !== undefined && !plan.isReadOnly && !this.#isReplaced && this.#hasEdit) this.#storeAgain();
     outbox.written = outbox.written.filter((batch) => !confirmed.includes(batch));
     if (this.#hasDue) this.#sending.ask();
     if (plan.isReadOnly && !this.#hasWarned && this.#hasEdit) {
@@ -350,6 +379,7 @@ export class Saver {
     // that a `flush` which waits for that edit waits for this update too.
     const number = outbox.find(({ isEdit }) => isEdit)?.number ?? 0;
     outbox.unsent.push({ update: Y.encodeStateAsUpdate(this.plan.doc), isEdit: true, number });
+    outbox.hasCopyInDoubt = false;
     this.#setLoss(false);
   }
 
@@ -364,7 +394,10 @@ export class Saver {
     const error = new KvorumError(
       "not-found",
       `the cluster no longer has all of ${this.plan.stored.name}, as after a delete or a restore; ` +
-        "open it with a new Y.Doc to see what is stored, because an edit of this one stores all its content again",
+        "open it with a new Y.Doc and without a local copy to see what is stored, because " +
+        (this.#isReplaced
+          ? "another document has its key, and no edit of this one is saved"
+          : "an edit of this one stores all its content again"),
     );
     this.#loss.error = error;
     this.plan.onFailure(error, true);

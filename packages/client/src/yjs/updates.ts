@@ -1,5 +1,6 @@
 /** Functions that merge, validate and compare Yjs updates. None of them depends on how the updates are stored. */
 import * as Y from "yjs";
+import { MARK_LENGTH_MIN } from "./creation-marks.js";
 import { isTidying, type Change } from "./tidying.js";
 
 /** The most updates that are passed to one call of `Y.mergeUpdates`, whose time is quadratic in their number. */
@@ -38,7 +39,9 @@ export function deletedBy(update: Uint8Array): number | undefined {
     const { structs, ds } = Y.decodeUpdate(update);
     if (!structs.every((struct, at) => isSound(struct, structs[at - 1]))) return undefined;
     const ranges = [...ds.clients.values()].flat();
-    return ranges.some(({ len }) => len === 0) ? undefined : ranges.reduce((sum, { len }) => sum + len, 0);
+    return ranges.some(({ len }) => len === 0)
+      ? undefined
+      : ranges.reduce((sum, { len }) => sum + (len < MARK_LENGTH_MIN ? len : 0), 0);
   } catch {
     return undefined;
   }

@@ -139,6 +139,62 @@ test("I1501: a compaction is no loss, and one whose deletes come first is none o
   expect(ada.requests.filter(isUpdate)).toEqual([]);
 });
 
+describe("I2702: a local copy", () => {
+  async function roomWithCopy(): Promise<[Room, Uint8Array]> {
+    const room = await openRoom();
+    const ada = await room.synced();
+    await typed(ada, "secret");
+    await ada.provider.destroy();
+    return [room, Y.encodeStateAsUpdate(ada.provider.doc)];
+  }
+
+  async function openedWith(room: Room, copy: Uint8Array, when: string): Promise<User> {
+    const doc = new Y.Doc();
+    if (when === "before") Y.applyUpdate(doc, copy);
+    const page = await room.synced(doc);
+    Y.applyUpdate(doc, copy);
+    return page;
+  }
+
+  describe.each(["before", "after"])("that arrives %s the first load", (when) => {
+    test("does not bring a deleted document back, and the page is told", async () => {
+      const [room, copy] = await roomWithCopy();
+      await deleteDoc(room.admin, BUCKET, KEY);
+      const page = await openedWith(room, copy, when);
+      await expect(page.provider.flush()).rejects.toMatchObject({ code: "not-found" });
+      await page.provider.destroy();
+      expect([page.provider.saved, page.errors.length, page.requests.filter(isUpdate)]).toEqual([false, 1, []]);
+    });
+
+    test("stays out of a new document with its key, even after an edit", async () => {
+      const [room, copy] = await roomWithCopy();
+      await deleteDoc(room.admin, BUCKET, KEY);
+      await typed(await room.synced(), "new");
+      const page = await openedWith(room, copy, when);
+      await expect(typed(page, "!")).rejects.toMatchObject({ code: "not-found" });
+      await expect(page.provider.destroy()).rejects.toMatchObject({ code: "not-found" });
+      expect([await room.loaded(), page.requests.filter(isUpdate)]).toEqual(["new", []]);
+    });
+
+    test("has its unsaved changes stored if the document is still there", async () => {
+      const [room, copy] = await roomWithCopy();
+      const offline = new Y.Doc();
+      Y.applyUpdate(offline, copy);
+      keystrokes("!", offline);
+      await (await openedWith(room, Y.encodeStateAsUpdate(offline), when)).provider.flush();
+      expect(await room.loaded()).toMatch(/^(secret!|!secret)$/);
+    });
+  });
+
+  test("can be stored in another bucket", async () => {
+    const [room, copy] = await roomWithCopy();
+    const page = room.user(undefined, undefined, "others");
+    Y.applyUpdate(page.provider.doc, copy);
+    await page.provider.flush();
+    expect([page.provider.saved, page.errors]).toEqual([true, []]);
+  });
+});
+
 describe("I1502: deleteDoc", () => {
   test("deletes all items of one key, can be repeated after a failure, and the key can be used again", async () => {
     const [room, line] = await openRoom().then((each) => [each, each.line()] as const);
