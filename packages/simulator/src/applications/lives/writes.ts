@@ -5,7 +5,7 @@ import { partIn, TRACE, traced, type Booking, type Desk, type PartName } from ".
 
 export interface Writer extends Desk {
   readonly part: PartName;
-  until(isReady: () => boolean): Promise<void>;
+  readonly until: (isReady: () => boolean) => Promise<void>;
 }
 
 /** Sends the write, and tells whether that has left a trace. It rejects with the call's error. */
