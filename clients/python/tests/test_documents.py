@@ -9,8 +9,6 @@ import httpx
 import pytest
 from faulty import fails
 
-import kvorum
-
 
 def test_the_calls_of_a_cart(kv, name):
     carts = kv.documents(name, initial={}, merge={"/*": "sum"})
