@@ -76,6 +76,8 @@ export class DocumentOracle {
   readonly #moves = new PathHistory();
   /** A decision to keep a todo does not set its fields anew. For each such field, the write that has set it. */
   readonly #origins = new Map<Change, number>();
+  /** The conflicting values beside a save whose read was forgotten, each with the write that had set it. */
+  readonly #leftAlone = new Map<Change, number>();
   readonly #sum = new SumHistory();
   /** The paths and values that were too old for a conflict of `CANDIDATES_MAX`. */
   readonly #surplus = new Set<string>();
@@ -118,7 +120,13 @@ export class DocumentOracle {
       if (isKept) this.#origins.set(change, origin?.value === undefined ? 0 : this.#originOf(origin));
       // The write has seen the other values of a conflict that it leaves open, and has not replaced them.
       const rivals = open.find(({ question }) => question.path === path)?.left.slice(-CANDIDATES_MAX, -1) ?? [];
-      for (const rival of rivals) this.#values.add(path, { write, seen, value: rival.get(path) });
+      for (const rival of rivals) {
+        const kept = { write, seen, value: rival.get(path) };
+        // If its read is forgotten, the write does not store them again, so a concurrent write may still replace them.
+        const set = this.#values.of(path).find((old) => has(seen, old.write) && old.value === kept.value);
+        if (how.isUnrecorded === true && set !== undefined) this.#leftAlone.set(kept, set.write);
+        this.#values.add(path, kept);
+      }
       this.#values.add(path, change);
     }
     const mayDecide = decided.some(({ order }) => order) || open.some(({ mayClose }) => mayClose);
@@ -204,7 +212,17 @@ export class DocumentOracle {
   #judgePath(path: string, past: Writes, offered: readonly unknown[]): void {
     const follows = (a: Change, b: Change): boolean =>
       has(a.seen, this.#originOf(b)) && !has(b.seen, this.#originOf(a));
-    const heads = this.#values.heads(path, past).filter((head, _, all) => !all.some((other) => follows(other, head)));
+    const wasReplaced = (head: Change): boolean =>
+      this.#leftAlone.has(head) &&
+      this.#values
+        .of(path)
+        .some(
+          ({ write, seen }) =>
+            write !== head.write && has(past & ~head.seen, write) && has(seen, this.#leftAlone.get(head) as number),
+        );
+    const heads = this.#values
+      .heads(path, past)
+      .filter((head, _, all) => !all.some((other) => follows(other, head)) && !wasReplaced(head));
     // The latest time wins, and so does an addition to a set.
     const winner = this.#isRuled(path) ? [...valuesOf(heads)].filter(Boolean).map(String).sort().at(-1) : undefined;
     for (const head of heads) {
