@@ -26,6 +26,8 @@ export class MergeOracle {
   readonly counts = { merges: 0, needless: 0, ancestors: 0 };
   /** For each write, itself and all that it has seen. */
   readonly #pasts: Writes[] = [];
+  /** For each write, the paths of the value that it was shown, and of its document. */
+  readonly #paths: { readonly before: readonly string[]; readonly after: readonly string[] }[] = [];
   readonly #sum = new SumHistory();
   readonly #history = new PathHistory();
   /** Paths at which the history no longer tells what a merge must show, because an exception has applied there. */
@@ -49,6 +51,7 @@ export class MergeOracle {
     this.#pasts.push(past | (1n << BigInt(write)));
     const before = leavesOf(merge?.value);
     const after = leavesOf(document);
+    this.#paths.push({ before: [...before.keys()], after: [...after.keys()] });
     const open = merge?.open.filter(({ order }) => order === undefined) ?? [];
     for (const path of new Set([...this.#history.paths, ...after.keys()])) {
       const isDecided = open.some((each) => isWithin(path, each.path)) && this.#history.heads(path, past).length > 0;
@@ -135,7 +138,24 @@ export class MergeOracle {
 
   #isConflict(outer: string, past: Writes): boolean {
     const isExcused = this.#history.paths.some((path) => isWithin(path, outer) && this.#excuseAt(path) !== false);
-    return isExcused || this.#history.isConflict(outer, past);
+    return isExcused || this.#history.isConflict(outer, past) || this.#hasChangedPredecessor(outer, past);
+  }
+
+  /** Whether a write has changed the object at this path, while concurrent ones have removed it and created it again. */
+  #hasChangedPredecessor(object: string, past: Writes): boolean {
+    const hasObject = (write: number, when: "before" | "after"): boolean =>
+      this.#paths[write]?.[when].some((path) => path !== object && isWithin(path, object)) === true;
+    const sees = (write: number, other: number): boolean => has(this.#pastOf([write]), other);
+    const writes = [...this.#pasts.keys()].filter((write) => has(past, write));
+    const removals = writes.filter((write) => hasObject(write, "before") && !hasObject(write, "after"));
+    const creations = writes.filter(
+      (write) => !hasObject(write, "before") && hasObject(write, "after") && removals.some((each) => sees(write, each)),
+    );
+    return this.#history.paths
+      .filter((path) => isWithin(path, object))
+      .flatMap((path) => this.#history.of(path))
+      .filter(({ write }) => has(past, write) && hasObject(write, "before") && hasObject(write, "after"))
+      .some(({ write }) => creations.some((each) => !sees(write, each) && !sees(each, write)));
   }
 
   #couldHold(path: string, past: Writes, value: unknown): boolean {
