@@ -60,7 +60,7 @@ test.each([10, 300_000])("a discarded candidate of a document with %i bytes is l
   const second = await his.get(key);
   await hers.put(key, { title: "Rome", pad }, { context: first!.context });
   await his.put(key, { title: "Paris", pad }, { context: second!.context });
-  await his.patch(key, { title: "Oslo" });
+  await his.update(key, () => ({ pad }));
   await his.patch(key, { budget: 900 });
 
   const url = ["--url", cluster().node(1).http.url];
