@@ -99,9 +99,11 @@ export class Rebaser<T> {
     const own = { base: next, value: state.value };
     if (this.isForeign(base) || isCreatedAnew(base, next))
       return state.mayRevive ? this.#transplanted(base, next) : undefined;
-    // If another writer has changed the value, an unsaved delete keeps its old causal context. With the new one, it
-    // would also delete changes that its user has not seen.
-    if (state.isRemoved) return next.branch.bytes === undefined || isSame(base, next) ? own : undefined;
+    // If another writer has changed the value or added a conflicting one, an unsaved delete keeps its old causal
+    // context. With the new one, it would also delete changes that its user has not seen.
+    const hasNewConflict = [...next.conflicts].some(([path, values]) => base.conflicts.get(path) !== values);
+    if (state.isRemoved)
+      return next.branch.bytes === undefined || (isSame(base, next) && !hasNewConflict) ? own : undefined;
     if (next.branch.bytes === undefined)
       return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     // An invalid value cannot be merged, so it stays on its base unless the stored value is the same.

@@ -20,6 +20,8 @@ export interface Change {
   readonly saw: readonly string[];
   /** Set for a delete: the marks that its user saw. */
   readonly deletes?: readonly string[];
+  /** Set for a delete: the marks in the conflicting values that its page has offered. A delete ends their conflict. */
+  readonly discards?: readonly string[];
   /** A list has reported it as kept, or as saved. */
   isKept?: boolean;
   isSaved?: boolean;
@@ -72,7 +74,7 @@ export class Changes {
     // A save that was stored twice can conflict at its mark with a new creation of the item. The conflict then shows it.
     const disputed = document?.questions.flatMap(({ path }) => /^\/marks\/(.*)/.exec(path)?.[1] ?? []) ?? [];
     const marks = [...disputed, ...values.flatMap((value) => Object.keys(value?.marks ?? {}))];
-    const deleted = new Set(changes.flatMap(({ deletes }) => deletes ?? []));
+    const deleted = new Set(changes.flatMap(({ deletes = [], discards = [] }) => [...deletes, ...discards]));
     for (const { name, user, deletes, isKept, isDiscarded } of changes) {
       if (!isKept || isDiscarded) continue;
       if (deletes === undefined && !marks.includes(name) && !deleted.has(name))

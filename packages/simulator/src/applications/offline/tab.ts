@@ -88,7 +88,10 @@ export class Tab implements Process {
     if (list === undefined || list.status === "loading") return;
     const { at: user, rng, changes } = this.user;
     const sort = rng.pick(rng.chance(0.6) ? LASTING : PASSING);
-    const shown = list.items.find((item) => item.sort === sort)?.value;
+    const item = list.items.find((each) => each.sort === sort);
+    const shown = item?.value;
+    const wholes = item?.stored?.questions.flatMap(({ path, candidates }) => (path === "" ? candidates : [])) ?? [];
+    const discards = wholes.flatMap(({ value }) => Object.keys((value as Dish | undefined)?.marks ?? {}));
     const isDelete = shown !== undefined && PASSING.includes(sort) && rng.chance(0.25);
     const votes = !isDelete && rng.chance(0.6) ? 1 : 0;
     const change = changes.add({
@@ -96,7 +99,7 @@ export class Tab implements Process {
       sort,
       votes,
       saw: Object.keys(shown?.marks ?? {}),
-      ...(isDelete && { deletes: Object.keys(shown.marks) }),
+      ...(isDelete && { deletes: Object.keys(shown.marks), discards }),
     });
     this.#tell(`${isDelete ? "deletes" : `adds ${votes} to`} ${sort} as ${change.name}, from ${JSON.stringify(shown)}`);
     if (isDelete) list.delete(sort);
