@@ -30,6 +30,8 @@ export interface Editing {
   readonly base?: unknown;
   /** Whether all owners have responded. */
   readonly isSearchComplete?: boolean;
+  readonly isFromQuorum?: boolean;
+  readonly nowMs?: number;
 }
 
 export class DocumentKey extends Key {
@@ -84,10 +86,10 @@ export class DocumentKey extends Key {
       rules: this.rules,
       changes: this.changes,
       attempt,
-      isFromQuorum: true,
+      isFromQuorum: how.isFromQuorum ?? true,
       isSearchComplete: how.isSearchComplete,
       isPrepared: false,
-      nowMs: 0,
+      nowMs: how.nowMs ?? 0,
       operation: undefined,
       receipt: how.receipt,
       settled: undefined,

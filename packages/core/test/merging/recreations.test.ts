@@ -92,7 +92,7 @@ describe("a save", () => {
   it("is kept apart if the replicas that respond cannot tell whether its document is gone", () => {
     const [a, b] = sites(ADA);
     b.state = EMPTY_STATE;
-    b.replace(EVE).edit("put", PAID, { read: a.read() });
+    b.replace(EVE).edit("put", PAID, { read: a.read(), isFromQuorum: false, nowMs: 1_900_000_000_000 });
     expect([b.value, b.questions]).toEqual([EVE, { "": [PAID, EVE] }]);
   });
 

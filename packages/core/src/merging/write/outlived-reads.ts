@@ -37,16 +37,27 @@ export function isReadOutlived(input: FunctionInput<unknown>, text: TextCodec): 
   if (vector.dominates(read.vector) || recreations.all.some(({ lineage }) => knows(read.vector, lineage))) return true;
   // A document that is older than the read was not created in the place of the read's.
   if (versions.some((each) => !each.deleted && creationStamp(each) < read.stamp)) return false;
-  return (isFromQuorum && (isSearchComplete === true || nowMs - stampMs(read.stamp) > HANDOFF_MS)) || "perhaps";
+  if (isFromQuorum && isSearchComplete === true) return true;
+  // A recent write that these replicas lack is rather on its way than deleted and garbage collected.
+  return isOld(read, nowMs) && (isFromQuorum || "perhaps");
+}
+
+function isOld({ stamp }: CausalContext, nowMs: number): boolean {
+  return nowMs - stampMs(stamp) > HANDOFF_MS;
 }
 
 /**
  * Whether a save brings back the document of its `read`, which has expired, or whose tombstone was garbage collected.
  * Another site may have created the key anew meanwhile, and no clock would show which document is the older one.
  */
-export function revives({ versions, vector, isFromQuorum }: FunctionInput<unknown>, read: CausalContext): boolean {
+export function revives(
+  { versions, vector, isFromQuorum, nowMs }: FunctionInput<unknown>,
+  read: CausalContext,
+): boolean {
   const hasReadValue = read.stamp !== NO_STAMP && !read.vector.isEmpty;
-  return hasReadValue && versions.length === 0 && (isFromQuorum || vector.dominates(read.vector));
+  return (
+    hasReadValue && versions.length === 0 && ((isFromQuorum && isOld(read, nowMs)) || vector.dominates(read.vector))
+  );
 }
 
 /** The lineage of a save that has edited the versions `read`, and must not merge with a document that it has not seen. */
