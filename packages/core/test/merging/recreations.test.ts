@@ -113,6 +113,13 @@ describe("a save", () => {
     expect(Object.keys(a.questions)).not.toContain("");
   });
 
+  it("without a record does not conflict with a concurrent creation that a third version has merged", () => {
+    const [a, b, c] = sites(undefined);
+    c.learn(a.replace({ a: 1 }), b.replace({ b: 1 })).save({ c: 1 });
+    a.put({ a: 1, d: 1 }, a.read(), { plain: true });
+    expect(Object.keys(meet(a, b.save({ b: 2 }), c).questions)).not.toContain("");
+  });
+
   it("of either of two concurrent creations is merged with both", () => {
     const [a, b] = sites(ADA);
     meet(deleted(a), b);

@@ -45,7 +45,12 @@ export function stateLineage(root: ChangeNode, lineage: Lineage | undefined): vo
  */
 export function lineagesOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): (Lineage | undefined)[] {
   const stated = roots.map(lineageIn);
-  return versions.map(({ clock }, at) => stated[at] ?? joinedLineage(stated.filter((each) => knows(clock, each))));
+  const seenBy = (clock: VersionVector): Lineage | undefined => {
+    const all = joinedLineage(stated.filter((each) => knows(clock, each)));
+    // Another version may have merged that document with concurrent creations, which this writer has not seen.
+    return all && { births: all.births.filter((dot) => clock.covers(dot)), isRevived: all.isRevived };
+  };
+  return versions.map(({ clock }, at) => stated[at] ?? seenBy(clock));
 }
 
 /** The lineage of a merge. Documents that were created concurrently have become one, which has the births of all. */
