@@ -27,7 +27,7 @@ import type { Sibling } from "./results/sibling.js";
  * - `context-used`: a different put of the document has already used this context, which serves only one put.
  * - `session-not-met`: no reachable replica has all that a client from `kv.session()` has read or written of the key.
  * - `cluster-changed`: only nodes of another cluster respond, as after a restore. Connect again.
- * - `subscription-restarted`: a subscription is about to deliver all keys again. Only its `onError` gets this.
+ * - `subscription-restarted`: a subscription is about to deliver all keys again. Its `onError` gets this, or else it rejects.
  * - `lock-lost`: a lock was lost (this is the reason of its `signal`), or its `ttl` was too short to acquire it.
  */
 export type KvorumErrorCode =

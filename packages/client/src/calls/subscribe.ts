@@ -36,8 +36,8 @@ export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
   /**
    * Called when the handler has thrown, or a changed value cannot be decoded or resolved. That key's change is
    * delivered again later. It is also called, without a key and with the code `subscription-restarted`, before all keys
-   * are delivered again because the bucket may have lost data, as after a restore. If this function throws, `subscribe`
-   * rejects with that error.
+   * are delivered again because the bucket may have lost data, as after a restore. Without this function, `subscribe`
+   * rejects with that code. If this function throws, `subscribe` rejects with its error.
    */
   readonly onError?: ((error: unknown, key: ItemKey | undefined) => unknown) | undefined;
   /**
@@ -300,14 +300,15 @@ class Worker<Found extends object> {
   }
 
   async #tellRestart(reason: string): Promise<undefined> {
-    const text = `the subscription ${this.name} starts over with all keys, because ${reason}; keys that it has delivered may be gone`;
+    const text = `the subscription ${this.name} starts over with all keys, because ${reason}; keys that it has delivered may be gone, so clear any copy of the bucket in onError`;
     await this.#tell(errorAt(this.source.bucket, new KvorumError("subscription-restarted", text)), undefined);
   }
 
   async #tell(error: unknown, key: ItemKey | undefined): Promise<void> {
     const { onError } = this.options;
     if (onError !== undefined) return void (await onError(error, key));
-    if (key === undefined) return warn("KVORUM_SUBSCRIPTION", problemOf(error));
+    // A copy of the bucket would keep the keys that are gone, so a program must acknowledge a restart.
+    if (key === undefined) throw error;
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const where = shownKey(this.source.bucket, key);

@@ -147,6 +147,21 @@ test("after the deletion of the bucket, onError is told before the keys come", a
   await soon(() => seen).toEqual(["old", "subscription-restarted", "new"]);
 });
 
+test("without onError, that ends the worker, and the next one is told", async () => {
+  const kv = await fake();
+  const orders = kv.documents<number>("orders");
+  const seen: string[] = [];
+  await orders.put("old", 1);
+  const { running } = await start(orders, "copy", ({ key }) => void seen.push(key));
+  await soon(() => seen).toEqual(["old"]);
+  const ended = rejection(running);
+  await kv.deleteBucket("orders");
+  await orders.put("new", 1);
+  expect(await ended).toMatchObject({ code: "subscription-restarted", message: expect.stringContaining("onError") });
+  await start(orders, "copy", ({ key }) => void seen.push(key), { onError: ({ code }) => void seen.push(code) });
+  await soon(() => seen).toEqual(["old", "subscription-restarted", "new"]);
+});
+
 test.each([
   ["", {}, /name/],
   ["a/b", {}, /name/],
