@@ -166,11 +166,11 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    */
   readonly writeId?: Uint8Array | undefined;
   /**
-   * What the writer means by its changes (record/intents.ts). By default, as in a form, it adds the elements that it
+   * What the writer means by its changes (record/notes.ts). By default, as in a form, it adds the elements that it
    * inserts, and assigns all other values. An update (`compute`) also computes the numbers that it changes. A patch or a
    * resolution (`assign`) assigns even whole lists.
    */
-  readonly intent?: "assign" | "compute" | undefined;
+  readonly purpose?: "assign" | "compute" | undefined;
   /**
    * For a DynamoDB item (the rule `attributes`): whether the write has added to the number, or edited the list, at this
    * path. False means that the write has assigned a new value.

@@ -384,6 +384,6 @@ async function changesOf(
     written: { value, contentType },
     rules,
     changes,
-    intent: "assign",
+    purpose: "assign",
   });
 }

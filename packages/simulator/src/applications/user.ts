@@ -40,7 +40,7 @@ interface Lifetime {
 type Change = Pick<Write, "saw" | "left" | "adds" | "addsAlike" | "removes">;
 
 /** A write as far as it is known before its answer. */
-type Intent = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs"> & Partial<Pick<Write, "sides">>;
+type Purpose = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs"> & Partial<Pick<Write, "sides">>;
 
 /** How a call has ended. */
 interface Ending<R> {
@@ -125,7 +125,14 @@ export class User<T> {
     };
     const opened = this.#openedAt.get(from) as Sight;
     const sides = [through.side, (repeat?.through ?? through).side];
-    const intent = { kind: "edit", call, sides, opened, ...this.#change(from.value, value), ttlMs: msOf(ttl) } as const;
+    const purpose = {
+      kind: "edit",
+      call,
+      sides,
+      opened,
+      ...this.#change(from.value, value),
+      ttlMs: msOf(ttl),
+    } as const;
     const startMs = desk.timeline.nowMs;
 
     const first = send(through);
@@ -137,7 +144,7 @@ export class User<T> {
     // A user who has been told that the form is saved works on, while a proxy still holds the repeat.
     const isLate = repeat?.afterMs !== undefined && (await first).outcome === "acknowledged";
     const ending = second === undefined || isLate ? await first : eitherOf(await first, await second);
-    const write = this.#record(key, intent, startMs, ending);
+    const write = this.#record(key, purpose, startMs, ending);
     if (isLate)
       this.#lateRepeats.push(Promise.resolve(second).then(() => void (write.repeatedMs = desk.timeline.nowMs)));
     return ending.result && this.#open({ key, value, found: ending.result }, opened);
@@ -146,37 +153,37 @@ export class User<T> {
   /** A put without a context, of a new document or over `seen`. */
   async replace(key: string, value: T, { ttl, seen }: Lifetime & { seen?: Opened<T> | undefined } = {}): Promise<void> {
     const ttlMs = msOf(ttl) ?? this.#desk.evidenceOf(key).bucketTtlMs;
-    const intent = { kind: "replace", call: "put without a context", ...this.#change(seen?.value, value) } as const;
-    await this.#write(key, { ...intent, ttlMs }, (documents) => documents.put(key, value, { ttl }));
+    const purpose = { kind: "replace", call: "put without a context", ...this.#change(seen?.value, value) } as const;
+    await this.#write(key, { ...purpose, ttlMs }, (documents) => documents.put(key, value, { ttl }));
   }
 
   /** `change` returns undefined to write nothing. Only its last run counts: the client promises that the others had no effect. */
   async update(key: string, change: (value: T | undefined) => T | undefined, { ttl }: Lifetime = {}): Promise<void> {
-    const intent: Intent = { kind: "edit", call: "update", ...NOTHING, ttlMs: msOf(ttl) };
+    const purpose: Purpose = { kind: "edit", call: "update", ...NOTHING, ttlMs: msOf(ttl) };
     const run = (value: T | undefined): T => {
       const changed = change(value);
       if (changed === undefined) throw GIVEN_UP;
-      Object.assign(intent, this.#change(value, changed));
+      Object.assign(purpose, this.#change(value, changed));
       return changed;
     };
-    await this.#write(key, intent, (documents) => documents.update(key, run, { ttl }));
+    await this.#write(key, purpose, (documents) => documents.update(key, run, { ttl }));
   }
 
   async patch(key: string, patch: Operations, trace: Trace): Promise<void> {
-    const intent = { kind: "edit", call: "patch", ...NOTHING, adds: [trace] } as const;
-    await this.#write(key, intent, (documents) => documents.patch(key, patch));
+    const purpose = { kind: "edit", call: "patch", ...NOTHING, adds: [trace] } as const;
+    await this.#write(key, purpose, (documents) => documents.patch(key, patch));
   }
 
   async touch(key: string, ttl: number): Promise<void> {
-    const intent = { kind: "edit", call: "touch", ...NOTHING, ttlMs: msOf(ttl) } as const;
-    await this.#write(key, intent, (documents) => documents.touch(key, ttl));
+    const purpose = { kind: "edit", call: "touch", ...NOTHING, ttlMs: msOf(ttl) } as const;
+    await this.#write(key, purpose, (documents) => documents.touch(key, ttl));
   }
 
   async delete(from: Opened<T>): Promise<void> {
     const { key, found } = from;
     const opened = this.#openedAt.get(from);
-    const intent = { kind: "delete", call: "delete", opened, ...this.#change(from.value, undefined) } as const;
-    await this.#write(key, intent, (documents) => documents.delete(key, { context: found?.context }));
+    const purpose = { kind: "delete", call: "delete", opened, ...this.#change(from.value, undefined) } as const;
+    await this.#write(key, purpose, (documents) => documents.delete(key, { context: found?.context }));
   }
 
   #open(opened: Opened<T>, sight: Sight): Opened<T> {
@@ -197,12 +204,12 @@ export class User<T> {
 
   async #write(
     key: string,
-    intent: Intent,
+    purpose: Purpose,
     call: (documents: Documents<T>) => Promise<Found<T> | undefined>,
   ): Promise<void> {
     const { documents, timeline } = this.#desk;
     const startMs = timeline.nowMs;
-    this.#record(key, intent, startMs, await this.#attempt(key, intent.call, () => call(documents)));
+    this.#record(key, purpose, startMs, await this.#attempt(key, purpose.call, () => call(documents)));
   }
 
   async #attempt<R>(
@@ -219,9 +226,9 @@ export class User<T> {
     }
   }
 
-  #record(key: string, intent: Intent, startMs: number, { outcome, result }: Ending<Found<T> | undefined>): Write {
+  #record(key: string, purpose: Purpose, startMs: number, { outcome, result }: Ending<Found<T> | undefined>): Write {
     const { name: user, side, timeline, evidenceOf, wrote, tell } = this.#desk;
-    const write = { sides: [side], ...intent, user, startMs, endMs: timeline.nowMs, outcome };
+    const write = { sides: [side], ...purpose, user, startMs, endMs: timeline.nowMs, outcome };
     evidenceOf(key).writes.push(write);
     tell?.(`${evidenceOf(key).name}: ${writeText(write)}`);
     if (result !== undefined && "value" in result) this.#note(key, result, startMs);

@@ -193,12 +193,12 @@ export class Versions<T> {
     value: Uint8Array,
     writing: RawPutOptions,
     basis: Basis | undefined,
-    intent?: RecordOptions["intent"],
+    purpose?: RecordOptions["purpose"],
   ): Promise<WriteResult> {
     const { contentType = "" } = writing;
     const changes =
       basis !== undefined && isJsonOrText(contentType)
-        ? recordOf(basis, { value, contentType }, intent, writing.idempotencyKey)
+        ? recordOf(basis, { value, contentType }, purpose, writing.idempotencyKey)
         : undefined;
     const sent = this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
     if (!this.hasSchema) return sent;

@@ -101,7 +101,7 @@ export function recordOfCreation(
 export function recordOf(
   { read, rules }: Basis,
   written: Pick<MergeVersion, "value" | "contentType">,
-  intent: RecordOptions["intent"],
+  purpose: RecordOptions["purpose"],
   name: string = randomUUID(),
 ): Uint8Array | undefined {
   const { merge = NO_RULES, changes } = read.merging;
@@ -111,6 +111,6 @@ export function recordOf(
   // The client cannot know whether its write will be concurrent with another. So it assumes that it will (`true`), and
   // unless the bucket has change records turned off, the record includes the old values, which a merge needs as the
   // common ancestor.
-  const options = { text, keyedHash, mergeText, changes: changesOfWrite(changes, true), start, intent, writeId };
+  const options = { text, keyedHash, mergeText, changes: changesOfWrite(changes, true), start, purpose, writeId };
   return recordOfWrite(read.versions, written, joinedRules(merge, rules), options);
 }

@@ -20,7 +20,7 @@ import { Cursor } from "../record/cursor.js";
 import { hasEarlierValue, keptWhole, withValuesForgotten } from "../record/earlier-values.js";
 import { encodedWhole } from "../record/fitting.js";
 import { withEarlier } from "../record/forgetting.js";
-import { noteOf } from "../record/intents.js";
+import { noteOf } from "../record/notes.js";
 import { lineageIn, stateLineage } from "../record/lineage.js";
 import { coversAll, OWN_STAMP } from "../record/marks.js";
 import { namelessToken, withoutNameless } from "../record/nameless.js";

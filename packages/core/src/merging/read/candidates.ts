@@ -9,7 +9,7 @@ import type { TextCodec } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { CANDIDATE_MARKS_MAX, carriedBy, isEditedCandidate, marksOfChanges } from "../record/carried.js";
-import { ARRIVED, noteOf } from "../record/intents.js";
+import { ARRIVED, noteOf } from "../record/notes.js";
 import { sameMarks, unionOf, type Marks } from "../record/marks.js";
 import type { MarkedCandidate, PathEntry } from "../record/record.js";
 import { setterOf } from "./setter.js";

@@ -1,5 +1,5 @@
 /**
- * Tells whether equal values stand for different changes, by the notes in their records (record/intents.ts, I1700).
+ * Tells whether equal values stand for different changes, by the notes in their records (record/notes.ts, I1700).
  *
  *     ancestor   { "seats": 10, "bill": [],       "state": "open" }
  *     Ada        { "seats": 9,  "bill": ["beer"], "state": "paid" }   by an update
@@ -11,7 +11,7 @@ import { formatDot } from "../../versions/actor.js";
 import { isBirth } from "../record/births.js";
 import { carriedBy } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
-import { ARRIVED, noteOf, PLACED, UNNAMED } from "../record/intents.js";
+import { ARRIVED, noteOf, PLACED, UNNAMED } from "../record/notes.js";
 import { coversAll, type Marks } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import { eachEntry, type ChangeNode, type PathEntry } from "../record/record.js";

@@ -16,7 +16,7 @@ import { carriedBy } from "../record/carried.js";
 import { contentOf, mayBeShortened, recordOf } from "../record/contents.js";
 import { Cursor } from "../record/cursor.js";
 import { isDerivation } from "../record/derivations.js";
-import { ARRIVED, noteOf } from "../record/intents.js";
+import { ARRIVED, noteOf } from "../record/notes.js";
 import { coversAny, knows, lineagesOf } from "../record/lineage.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import type { ChangeNode, Lineage } from "../record/record.js";

@@ -11,7 +11,7 @@
  *     /done    a conflict between [] and ["a"]
  */
 import { Cursor } from "../record/cursor.js";
-import { ARRIVED, noteOf, PLACED } from "../record/intents.js";
+import { ARRIVED, noteOf, PLACED } from "../record/notes.js";
 import { coversAll, sameMarks, unionOf, type Marks } from "../record/marks.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode } from "../record/record.js";
 import { hiddenToken } from "../record/trail.js";

@@ -8,7 +8,7 @@ import type { MergeVersion } from "../types.js";
 import { checksumOf } from "./checksum.js";
 import { check, Decoder } from "./decoder.js";
 import { Encoder } from "./encoder.js";
-import { PLACED } from "./intents.js";
+import { PLACED } from "./notes.js";
 import { NO_MARKS } from "./marks.js";
 import { asRevision1, GONE_MAX, originOf, type Provenance, type Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
@@ -54,7 +54,7 @@ const SOURCE = 128;
  * release 0.4 skips it.
  */
 const REVISION_2 = "+2";
-/** In the same way, a third provenance has the arrivals and computations of a list, if there are any (intents.ts). */
+/** In the same way, a third provenance has the arrivals and computations of a list, if there are any (notes.ts). */
 const NOTES = "+3";
 
 /**

@@ -16,7 +16,7 @@ import type { PathRule } from "../values/rules.js";
 import type { Shape } from "../values/shapes.js";
 import { birthOf, bornAt } from "./births.js";
 import { isEditedCandidate } from "./carried.js";
-import { ARRIVED, noteOf, withNote } from "./intents.js";
+import { ARRIVED, noteOf, withNote } from "./notes.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally } from "./record.js";

@@ -80,12 +80,12 @@ export interface Origin {
    */
   readonly disputed: Marks;
   /**
-   * How the item came to its place (intents.ts): `PLACED` if a writer has added it, or has moved it within the list. A
+   * How the item came to its place (notes.ts): `PLACED` if a writer has added it, or has moved it within the list. A
    * higher number identifies an element that has arrived from another list. It is 0 if the item came with an assignment
    * of the list, is a line of a text, or was written by a release before 0.7.
    */
   readonly source: number;
-  /** If the write in `changed` has computed the element from its old content: that write's name (intents.ts). Else 0. */
+  /** If the write in `changed` has computed the element from its old content: that write's name (notes.ts). Else 0. */
   readonly computedBy: number;
 }
 

@@ -186,7 +186,7 @@ export interface Earlier {
   readonly kept: Kept;
   /**
    * Normally this is set only if the path's last change has removed it. It is then the position that the removed
-   * element or member had in its list or object. After any other change, it may hold a note (intents.ts).
+   * element or member had in its list or object. After any other change, it may hold a note (notes.ts).
    *
    * The entry of a carried conflicting value reuses the field to store two details of its conflict (`carriedEntry` in
    * carried.ts). Such an entry always has two `Earlier` objects:

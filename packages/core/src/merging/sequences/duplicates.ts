@@ -5,7 +5,7 @@
  * - the items that two attempts of one write have inserted, for example on both sides of a network partition;
  * - an element that two writers have each moved into this list from the same other one;
  * - two concurrent series of insertions at one position that are equal as a whole, unless a writer has added them as new
- *   elements (record/intents.ts). That leaves the lines of a text, as in git, and lists that were assigned.
+ *   elements (record/notes.ts). That leaves the lines of a text, as in git, and lists that were assigned.
  *
  * In these two examples of a text, the last line is the merged result:
  *
@@ -13,7 +13,7 @@
  *     Bob   x y       Bob   x z
  *           x y             x y x z
  */
-import { PLACED } from "../record/intents.js";
+import { PLACED } from "../record/notes.js";
 import { coversAll, hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import type { Item, VersionSequence } from "./sequence.js";

@@ -9,7 +9,7 @@
  *     results          oat milk    RICE   figs
  *                      soy milk    RICE   figs
  */
-import { UNNAMED } from "../record/intents.js";
+import { UNNAMED } from "../record/notes.js";
 import { coversAll, NO_MARKS, sameMarks, unionOf } from "../record/marks.js";
 import { GONE_MAX } from "../record/provenance.js";
 import type { Json } from "../values/json.js";

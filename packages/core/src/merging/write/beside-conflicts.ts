@@ -19,7 +19,7 @@ import { printJson, type Json } from "../values/json.js";
 import { mergeForWrite } from "../read/merge.js";
 import { keysOf } from "../read/orders.js";
 import { withCandidates, withConflictsOfLists, type Choice } from "./candidate-values.js";
-import { afterMigration, afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
+import { afterMigration, afterWrite, purposeAt, type Purpose, type Meaning } from "./question-writes.js";
 import { migratedDepth } from "./derived.js";
 import { rebased } from "./rebasing.js";
 import { CANDIDATES_MAX } from "../record/carried.js";
@@ -92,16 +92,16 @@ export function besideConflicts(
     // So its IDs can differ from `newest` although the writer has moved nothing. If the writer has kept the order of
     // `drafted`, proceed as if it had written `newest` unchanged.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
-    const intent = intentAt(question, options);
+    const purpose = purposeAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
     const { carried: all, provenance } = isMigrated
       ? afterMigration(question, value)
-      : afterWrite(here, here.rules.rule, question, value, intent);
+      : afterWrite(here, here.rules.rule, question, value, purpose);
     if (all.length === 0) return { provenance };
     const carried = options.hasHistory === true ? all.slice(-CANDIDATES_MAX) : all;
     waiting.set(question, {
       ...question,
-      candidates: isRecorded || isMigrated ? carried : withEditInAll(here, carried, intent),
+      candidates: isRecorded || isMigrated ? carried : withEditInAll(here, carried, purpose),
     });
     return carried.at(-1) as MarkedCandidate;
   };
@@ -137,7 +137,11 @@ export function besideConflicts(
  * `candidates`. This applies the same edit to the other conflicting values. It is for a bucket without change records,
  * in which a merge cannot do that later.
  */
-function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { isCounted }: Intent): MarkedCandidate[] {
+function withEditInAll(
+  trail: Trail,
+  candidates: readonly MarkedCandidate[],
+  { isCounted }: Purpose,
+): MarkedCandidate[] {
   const own = candidates.at(-1) as MarkedCandidate;
   return candidates.map((each) => {
     const lacksEdit = each !== own && each.value !== undefined && each.edited?.from === each.value;

@@ -104,9 +104,9 @@ const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
 const SAME_EXPIRY_MS = 1_000;
 
 /** The options for a put without a context, which overwrites the document's counters and resolves all its conflicts. */
-const REPLACING = { isBlind: true, hasNoContext: true, intent: "assign", decides: (): boolean => true } as const;
+const REPLACING = { isBlind: true, hasNoContext: true, purpose: "assign", decides: (): boolean => true } as const;
 
-const INTENTS: Partial<Record<DocumentAction, BesideOptions["intent"]>> = {
+const PURPOSES: Partial<Record<DocumentAction, BesideOptions["purpose"]>> = {
   update: "compute",
   patch: "assign",
   decide: "assign",
@@ -432,7 +432,7 @@ class Editor {
     const values = { base: from, present: shown.value, saved, unseen: unseen ?? [] };
     const { merged, disputed } = editOfBase(values, rules, {
       ...this.#options,
-      intent: INTENTS[this.input.argument.action],
+      purpose: PURPOSES[this.input.argument.action],
     });
     const like = text.decode(shown.bytes, 0, shown.bytes.length);
     const writtenOf = (value: Json): Written => ({
@@ -658,7 +658,7 @@ class Editor {
       receipt,
       writeId,
       isSettled: isLatest ? isSettled : undefined,
-      intent: INTENTS[argument.action],
+      purpose: PURPOSES[argument.action],
       hasHistory,
     };
     return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({

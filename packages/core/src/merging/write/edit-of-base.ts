@@ -88,11 +88,11 @@ function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules):
 }
 
 function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
-  const { text, keyedHash, mergeText, intent } = options;
+  const { text, keyedHash, mergeText, purpose } = options;
   // To merge the document that the client read (`base`), its edit (`saved`) and the `present` document, give each a
   // made-up version with a change record. These records are never stored, so they can keep all earlier values readable
   // (`values`), even if the bucket's setting `changes` says that stored records must hide them.
-  const recording = { text, keyedHash, mergeText, intent, changes: "values" } as const;
+  const recording = { text, keyedHash, mergeText, purpose, changes: "values" } as const;
   const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
     const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };
     const dot: Dot = { actor: { instance: n, boot: 0, birth: 0, chain: 0 }, n: 1 };

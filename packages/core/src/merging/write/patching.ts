@@ -133,7 +133,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
       receipt,
       writeId,
       isSettled,
-      intent: "assign",
+      purpose: "assign",
     } as const;
     const merge = versions.length === 0 ? undefined : mergeVersions(input.versions, rules, options);
     const json = merge?.kind === "json" ? merge : undefined;
@@ -162,7 +162,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
 };
 
 export interface Recording
-  extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes">, Pick<RecordOptions, "writeId" | "intent"> {
+  extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes">, Pick<RecordOptions, "writeId" | "purpose"> {
   readonly written: Pick<Sibling, "value" | "contentType">;
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
@@ -187,7 +187,7 @@ export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
   run(
-    { versions, written, rules, changes, forgotten, beside, isPut, writeId, intent },
+    { versions, written, rules, changes, forgotten, beside, isPut, writeId, purpose },
     { text, keyedHash, mergeText },
   ) {
     const start = beside && startAmong(beside.versions, beside.seen, rules, { text, keyedHash });
@@ -198,7 +198,7 @@ export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
       changes,
       start,
       writeId,
-      intent,
+      purpose,
       isBlind: isPut,
       expiresAlone: isPut,
     };

@@ -35,7 +35,7 @@ import type { OpenPath, RecordOptions } from "../types.js";
  * What a request says about its writer's intention, beyond the difference between the written value and the one that
  * was read.
  */
-export interface Meaning extends Pick<RecordOptions, "isIncremented" | "intent"> {
+export interface Meaning extends Pick<RecordOptions, "isIncremented" | "purpose"> {
   /** Tells for a given conflict (`question`) whether the write explicitly resolves it. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
   /**
@@ -46,7 +46,7 @@ export interface Meaning extends Pick<RecordOptions, "isIncremented" | "intent">
 }
 
 /** What the writer intends for one conflict, as far as its request shows. */
-export interface Intent {
+export interface Purpose {
   /** Whether the write explicitly resolves the conflict. */
   readonly decides: boolean;
   /**
@@ -75,15 +75,15 @@ export interface AfterWrite {
 
 const NOW = OWN_STAMP as MarkedCandidate["stamp"];
 
-export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
+export const DECIDING: Purpose = { decides: true, isRelative: false, isCounted: () => false };
 
-export function intentAt(question: OpenPath, { decides, isRelative, isIncremented, intent }: Meaning): Intent {
+export function purposeAt(question: OpenPath, { decides, isRelative, isIncremented, purpose }: Meaning): Purpose {
   const isAdded = (steps: readonly PathStep[]): boolean =>
     isRelative?.(steps) === true || isIncremented?.(steps) === true;
   return {
     decides: decides?.(question) === true,
     isRelative: isAdded(question.steps),
-    isComputed: intent === "compute",
+    isComputed: purpose === "compute",
     isCounted: ({ steps }) => isRelative === undefined || isAdded(steps),
   };
 }
@@ -111,28 +111,28 @@ export function afterWrite(
   rule: PathRule | undefined,
   question: CarriedConflict,
   next: Json | undefined,
-  intent: Intent,
+  purpose: Purpose,
 ): AfterWrite {
-  if (question.order !== undefined) return afterReordering(trail, question, next as Json[], intent);
+  if (question.order !== undefined) return afterReordering(trail, question, next as Json[], purpose);
   const { candidates } = question;
   const shown = candidates.at(-1) as MarkedCandidate;
   const isEdited = !sameJson(shown.value, next);
   const isReplaced =
-    isEdited && next !== undefined && !intent.decides && replaces(trail, rule, shown.value, next, intent);
-  if (hasEqualValues(question) && (!isReplaced || intent.isComputed === true)) {
+    isEdited && next !== undefined && !purpose.decides && replaces(trail, rule, shown.value, next, purpose);
+  if (hasEqualValues(question) && (!isReplaced || purpose.isComputed === true)) {
     // The values of this conflict are equal, so an edit fits all of them alike, and they have no items in dispute. An
     // update only counts on from them. If it ended the conflict, nothing would tell of the change that is missing.
-    const closes = intent.decides || (isEdited && (next === undefined || hasAllCounts(question, rule, next, intent)));
+    const closes = purpose.decides || (isEdited && (next === undefined || hasAllCounts(question, rule, next, purpose)));
     const edit = isEdited ? { value: next, edited: { from: shown.value } } : undefined;
     return { carried: closes ? [] : candidates.map((each) => ({ ...each, ...edit, provenance: undefined })) };
   }
-  const isLost = (rival: MarkedCandidate): boolean => !isContained(trail, question, rival, next, intent);
+  const isLost = (rival: MarkedCandidate): boolean => !isContained(trail, question, rival, next, purpose);
   const losesNothing = (): boolean =>
-    hasAllCounts(question, rule, next, intent) || (candidates.length > 1 && !candidates.slice(0, -1).some(isLost));
-  const decides = intent.decides || (isEdited && (next === undefined || losesNothing()));
+    hasAllCounts(question, rule, next, purpose) || (candidates.length > 1 && !candidates.slice(0, -1).some(isLost));
+  const decides = purpose.decides || (isEdited && (next === undefined || losesNothing()));
   if (isReplaced && !decides) {
     const others = candidates.length === 1 ? candidates : candidates.slice(0, -1).filter(isLost);
-    return { carried: withShownReplaced(others, { ...shown, isComputed: computes(shown.value, next, intent) }, next) };
+    return { carried: withShownReplaced(others, { ...shown, isComputed: computes(shown.value, next, purpose) }, next) };
   }
   // Readers are shown the newest value. An edited one keeps its time, unless that would not tell it from another.
   const stamp = candidates.at(-2)?.stamp === shown.stamp ? NOW : shown.stamp;
@@ -143,14 +143,14 @@ export function afterWrite(
   const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
   const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
-  let left = afterSequences(trail, rule, question, [...rivals, own], { ...intent, decides });
+  let left = afterSequences(trail, rule, question, [...rivals, own], { ...purpose, decides });
   if (left === undefined) {
     const isPartEdited = isEdited && !decides && typeof next === "object";
     const bare = rivals.map((rival) => ({ ...rival, provenance: undefined }));
-    left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, intent)) : bare), own];
+    left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, purpose)) : bare), own];
   }
   const closes = decides || left.length === 1;
-  const counted = closes && isEdited && !intent.decides ? withIncrements(trail, candidates, next, intent) : [];
+  const counted = closes && isEdited && !purpose.decides ? withIncrements(trail, candidates, next, purpose) : [];
   if (counted.length > 0) left = [...counted, { ...own, provenance: undefined }];
   else if (closes) {
     const isTuple = isJsonList(next) && isNewTuple(shown, next);
@@ -190,7 +190,7 @@ function withIncrements(
   trail: Trail,
   candidates: readonly MarkedCandidate[],
   next: Json | undefined,
-  { isCounted }: Intent,
+  { isCounted }: Purpose,
 ): MarkedCandidate[] {
   const lists = candidates.map(({ value }) => value);
   if (!isJsonList(next) || !trail.rules.has("sum") || isWholeRule(trail.rules.rule)) return [];
@@ -209,11 +209,11 @@ function withIncrements(
  * Applies a write to a conflict about the order of a list. Moves of undisputed elements reach all conflicting orders
  * through the merge (I1472). A further move of a disputed element changes only the order that was shown.
  */
-function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], intent: Intent): AfterWrite {
+function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], purpose: Purpose): AfterWrite {
   const shown = candidates.at(-1) as MarkedCandidate;
-  if (!intent.decides && sameJson(shown.value, next)) return { carried: candidates };
+  if (!purpose.decides && sameJson(shown.value, next)) return { carried: candidates };
   const rivals = candidates.slice(0, -1).filter(({ value }) => !inSameOrder(keysOf(value), keysOf(next)));
-  const closes = intent.decides || rivals.length === 0;
+  const closes = purpose.decides || rivals.length === 0;
   const old = shown.provenance;
   if (!hasDisputedMove(old) || !candidates.every(({ provenance }) => hasDisputedMove(provenance)))
     return { carried: closes ? [] : withShownReplaced(rivals, shown, next) };
@@ -250,7 +250,7 @@ function afterSequences(
   rule: PathRule | undefined,
   question: CarriedConflict,
   candidates: readonly MarkedCandidate[],
-  { decides, isRelative }: Intent,
+  { decides, isRelative }: Purpose,
 ): MarkedCandidate[] | undefined {
   const shown = question.candidates.at(-1) as MarkedCandidate;
   const sequences = sequencesAmong(candidates, rule);
@@ -281,7 +281,7 @@ function replaces(
   rule: PathRule | undefined,
   shown: Json | undefined,
   next: Json,
-  { isCounted }: Intent,
+  { isCounted }: Purpose,
 ): boolean {
   if (isWholeRule(rule)) return true;
   if (amountIn(next, rule) !== undefined)
@@ -301,12 +301,12 @@ function isContained(
   { ancestor, candidates }: CarriedConflict,
   { value: rival, isComputed }: MarkedCandidate,
   next: Json | undefined,
-  intent: Intent,
+  purpose: Purpose,
 ): boolean {
-  if (intent.isRelative) return false;
+  if (purpose.isRelative) return false;
   const shown = candidates.at(-1)?.value;
   // Two sales have led to 98, and one to 99. A further sale from 99 gives 98 too, and still lacks the other two.
-  if (sameJson(rival, next)) return !(isComputed === true && computes(shown, next, intent));
+  if (sameJson(rival, next)) return !(isComputed === true && computes(shown, next, purpose));
   if (typeof next !== "string" || typeof rival !== "string" || typeof shown !== "string") return false;
   if (sequenceKind(next, rules.rule) !== undefined || isWholeRule(rules.rule)) return false;
   const old = typeof ancestor?.value === "string" ? ancestor.value : "";
@@ -317,7 +317,7 @@ function isContained(
   );
 }
 
-function computes(shown: Json | undefined, next: Json | undefined, { isComputed }: Intent): boolean {
+function computes(shown: Json | undefined, next: Json | undefined, { isComputed }: Purpose): boolean {
   return isComputed === true && isJsonNumber(shown) && isJsonNumber(next);
 }
 
@@ -331,7 +331,7 @@ function hasAllCounts(
   { ancestor, candidates }: CarriedConflict,
   rule: PathRule | undefined,
   next: Json | undefined,
-  { isRelative }: Intent,
+  { isRelative }: Purpose,
 ): boolean {
   const written = isRelative ? undefined : amountIn(next, rule);
   const start = ancestor && amountIn(ancestor.value ?? 0, rule);
@@ -367,11 +367,11 @@ function edited(
   { ancestor, candidates }: CarriedConflict,
   rival: MarkedCandidate,
   next: Json,
-  intent: Intent,
+  purpose: Purpose,
 ): MarkedCandidate[] {
   if (!isOfKind(rival.value, next) || rival.isOutlived === true) return [rival];
-  const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, intent.isCounted);
+  const value = rebased(trail, [candidates.at(-1)?.value, next], rival.value, purpose.isCounted);
   const hasChanges =
-    ancestor && !intent.isRelative && hasChangesOfRival([ancestor.value, rival.value, next], trail.rules);
+    ancestor && !purpose.isRelative && hasChangesOfRival([ancestor.value, rival.value, next], trail.rules);
   return sameJson(value, next) || hasChanges === true ? [] : [{ ...rival, value, edited: { from: rival.value } }];
 }

@@ -13,7 +13,7 @@ import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } fr
 import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";
 import { emptyLike } from "./rebasing.js";
 import { assignedBy, isCounted, withCounters, withLists, type Counting } from "./creations.js";
-import { computationOf, noteIntents, type Change } from "./intents.js";
+import { computationOf, noteChanges, type Change } from "./noting.js";
 import { withElementEntries } from "../sequences/keyed-lists.js";
 import { birthKeeper } from "../record/births.js";
 import { carriedEntry, leftEntry } from "../record/carried.js";
@@ -72,7 +72,7 @@ export class Recorder {
   /** Returns the record of a write that changes the whole value from `old` to `next`. */
   recorded(trail: Trail, old: Cursor, next: Json, start: Start | undefined): ChangeNode | undefined {
     const root = this.#changed(trail, old, next);
-    if (root !== undefined) noteIntents(root, this.#changes, this.options, start);
+    if (root !== undefined) noteChanges(root, this.#changes, this.options, start);
     return root;
   }
 

@@ -26,7 +26,7 @@ import { Skimmer } from "../record/skimming.js";
 import { Trail } from "../record/trail.js";
 import { withCounters, withLists } from "./creations.js";
 import { recordedFromStart } from "./derived.js";
-import { noteIntents } from "./intents.js";
+import { noteChanges } from "./noting.js";
 import { Recorder } from "./recorder.js";
 import { sameJson, type Json } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
@@ -153,7 +153,7 @@ function changedRecord(
   if (versions.length === 0 && options.initial === undefined) {
     const creation = withCounters(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
     const root = withLists(trail, creation, next.value, OWN_PAST, options);
-    noteIntents(root, [{ trail, old: Cursor.root(undefined, root), next: next.value }], options);
+    noteChanges(root, [{ trail, old: Cursor.root(undefined, root), next: next.value }], options);
     return { root, lineage };
   }
 

@@ -1,5 +1,5 @@
 /**
- * Notes in a write's record which of its changes are additions, computations and arrivals (record/intents.ts). That
+ * Notes in a write's record which of its changes are additions, computations and arrivals (record/notes.ts). That
  * needs all changes of the write, because an element is new only if the write has not taken it from somewhere else:
  *
  *     old    { "todo": ["a", "b"], "done": [],    "log": [],       "left": 2 }
@@ -11,7 +11,7 @@
  */
 import { isBirth } from "../record/births.js";
 import type { Cursor } from "../record/cursor.js";
-import { ARRIVED, computationName, PLACED, withNote } from "../record/intents.js";
+import { ARRIVED, computationName, PLACED, withNote } from "../record/notes.js";
 import { OWN } from "../record/marks.js";
 import { hashOf, runsOf, tagOf, type Provenance, type Run } from "../record/provenance.js";
 import { leafOf, type ChangeNode, type PathEntry } from "../record/record.js";
@@ -39,7 +39,7 @@ export interface Change {
  * Adds the notes for these changes to `root`, the write's record, which it modifies. `start` says what the writer's schema
  * has made of the stored value.
  */
-export function noteIntents(root: ChangeNode, changes: readonly Change[], options: RecordOptions, start?: Start): void {
+export function noteChanges(root: ChangeNode, changes: readonly Change[], options: RecordOptions, start?: Start): void {
   const nodeAt = ({ parent, token }: Trail): ChangeNode | undefined =>
     parent === undefined ? root : nodeAt(parent)?.children?.get(token);
   const notes = new Notes(changes, options, start);
@@ -54,22 +54,22 @@ export function noteIntents(root: ChangeNode, changes: readonly Change[], option
  * values that a merge does not look into, such as numbers, or the elements of a list without ids.
  */
 export function computationOf(old: Json | undefined, next: Json, rules: RulesAt, options: RecordOptions): number {
-  const { intent, isBlind, writeId = options.receipt } = options;
+  const { purpose, isBlind, writeId = options.receipt } = options;
   const isComputed = (was: Json | undefined, is: Json, at: RulesAt): boolean => {
     if (isJsonNumber(is)) {
-      const isRelative = at.rule === "sum" ? isBlind !== true : intent === "compute" && asksAbout(at.rule);
+      const isRelative = at.rule === "sum" ? isBlind !== true : purpose === "compute" && asksAbout(at.rule);
       return isRelative && !sameJson(was ?? 0, is);
     }
     if (typeof is === "string") {
       const isExtended = typeof was === "string" && was !== "" && was !== is && is.startsWith(was);
-      return isExtended && intent === "compute" && asksAbout(at.rule);
+      return isExtended && purpose === "compute" && asksAbout(at.rule);
     }
     if (isJsonObject(is) && isJsonObject(was))
       return Object.entries(is).some(([name, part]) => isComputed(memberOf(was, name), part, at.below(name)));
     if (!isJsonList(is) || !isJsonList(was ?? []) || !asksAbout(at.rule)) return false;
     const before = (was ?? []) as readonly Json[];
     if (is.length !== before.length)
-      return is.length > before.length && (intent === "compute" || (intent !== "assign" && !isWholeRule(at.rule)));
+      return is.length > before.length && (purpose === "compute" || (purpose !== "assign" && !isWholeRule(at.rule)));
     return is.some((element, place) => isComputed(before[place], element, at.below("*")));
   };
   return isComputed(old, next, rules) ? computationName(writeId) : 0;
@@ -100,7 +100,7 @@ class Notes {
     } else if ((old.value ?? null) === null) {
       this.#noteCreated(trail, node, next as Json, entry);
       if (this.#startsCount(trail, next as Json) && !this.#hasArrived(trail.step)) this.#noteComputed(node);
-    } else if ((this.options.intent === "compute" || trail.rules.has("sum")) && asksAbout(trail.rules.rule)) {
+    } else if ((this.options.purpose === "compute" || trail.rules.has("sum")) && asksAbout(trail.rules.rule)) {
       if (computationOf(old.value, next as Json, trail.rules, this.options) !== 0) this.#noteComputed(node);
     }
   }
@@ -110,7 +110,7 @@ class Notes {
    * declares counters in the value, its other numbers are taken for constants, such as the price beside a quantity.
    */
   #startsCount({ rules }: Trail, value: Json): boolean {
-    return this.options.intent === "compute" && !rules.maySum && hasNumber(value);
+    return this.options.purpose === "compute" && !rules.maySum && hasNumber(value);
   }
 
   #noteComputed(node: ChangeNode): void {
@@ -157,7 +157,7 @@ class Notes {
   #noteElements(trail: Trail, node: ChangeNode, old: Json | undefined, next: readonly Json[]): void {
     const entry = node.entry as PathEntry;
     const provenance = withMovesNoted(entry.provenance as Provenance);
-    const added = this.options.intent === "assign" ? 0 : PLACED;
+    const added = this.options.purpose === "assign" ? 0 : PLACED;
     const [before, after] = differing(isJsonList(old) ? old : [], next);
     const isWritten = (run: Run): boolean =>
       run.disputed.length === 0 && run.gap !== OWN && (isInserted(run) || run.changed === OWN);
