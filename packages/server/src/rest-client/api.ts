@@ -72,7 +72,7 @@ export class KvorumApi {
 
   /**
    * Reads a key as an envelope: a JSON document that lists all its siblings, with their metadata. The list is empty if
-   * the key has no value.
+   * the key has no value. It causes no write-back, which would replace the versions before the user has resolved them.
    */
   async envelope(
     bucket: string,
@@ -80,7 +80,8 @@ export class KvorumApi {
     options: ReadOptions = {},
   ): Promise<{ readonly envelope: Envelope; readonly reply: HttpReply }> {
     const path = keyPath(bucket, key, "", readQuery(options));
-    const reply = await this.#timed({ method: "GET", path, headers: { accept: envelopeType } }, options);
+    const headers = { accept: envelopeType, prefer: "write-back=false" };
+    const reply = await this.#timed({ method: "GET", path, headers }, options);
     if (reply.status === 404 && !isEnvelope(reply)) throw problemError(problemOf(reply), 404);
     return { envelope: envelopeOf(expect(reply, 200, 300, 404)), reply };
   }

@@ -98,23 +98,35 @@ test("get names the option that reaches the items of an ordered bucket", async (
 });
 
 test("get advises the merge of siblings, and keeps a pick for those that have none", async () => {
-  const advised = async (key: string, ...values: string[]) => {
-    await kvorum("put", "carts", key, '{"book":1}');
+  const advised = async (key: string, base: string, ...values: string[]) => {
+    await kvorum("put", "carts", key, base);
     const context = (await kvorum("get", "carts", key, "--only-context")).out.trim();
     for (const value of values) await kvorum("put", "carts", key, value, `--context=${context}`);
     const [, command = ""] = /^kvorum (resolve .*)$/m.exec((await kvorum("get", "carts", key)).err) ?? [];
     return command.split(" ");
   };
-  const merge = await advised("clean", '{"book":1,"pen":1}', '{"book":1,"lamp":1}');
+  for (const isRead of [false, true]) {
+    const key = `clean-${isRead}`;
+    const clean = await advised(key, '{"book":1}', '{"book":1,"pen":1}', '{"book":1,"lamp":1}');
+    await kvorum("get", "carts", key, "--only-context");
+    expect(await kvorum("get", "carts", key)).toMatchObject({ exit: 4 });
+    if (isRead) {
+      await kvorum("get", "carts", key, "--document");
+      await expect.poll(async () => (await kvorum("get", "carts", key)).exit, { timeout: 30_000 }).toBe(0);
+    }
+    expect((await kvorum(...clean)).exit).toBe(0);
+    expect(JSON.parse((await kvorum("get", "carts", key)).out)).toEqual({ book: 1, pen: 1, lamp: 1 });
+  }
+  const merge = await advised("lines", "a\nb\nc\n", "A\nb\nc\n", "a\nb\nC\n");
   expect(await kvorum(...merge)).toMatchObject({ exit: 0 });
-  expect(JSON.parse((await kvorum("get", "carts", "clean")).out)).toEqual({ book: 1, pen: 1, lamp: 1 });
+  expect((await kvorum("get", "carts", "lines")).out).toBe("A\nb\nC\n");
 
-  const dialog = await advised("disputed", '{"book":2,"pen":1}', '{"book":3}');
+  const dialog = await advised("disputed", '{"book":1}', '{"book":2,"pen":1}', '{"book":3}');
   expect(dialog).toEqual(["resolve", "carts", "disputed"]);
   expect(await kvorum(...dialog, "--merge", "--prefer", "newest")).toMatchObject({ exit: 0 });
   expect(JSON.parse((await kvorum("get", "carts", "disputed")).out)).toEqual({ book: 3, pen: 1 });
 
-  expect(await advised("whole", "tea", "milk")).toContain("--pick");
+  expect(await advised("whole", '{"book":1}', "tea", "milk")).toContain("--pick");
 });
 
 test.each([

@@ -134,7 +134,9 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const context = options.context ?? envelope.context ?? "";
-  const values = await shownOf(cli, envelope, options);
+  // An application's read may have written the merge back since the user got the context.
+  const isMerged = options.merge === true && envelope.siblings.length === 1;
+  const values = isMerged ? envelope.siblings : await shownOf(cli, envelope, options);
   const inbox = new InboxApi(api);
   const { contentType, prefer, pick, value } = options;
   const needsDeletes = pick === "delete" || (values.length === 1 && value === undefined);
