@@ -30,6 +30,7 @@ test.each<[string, Parameters<typeof bucketWith>[0], unknown, RegExp]>([
 test.each<[string, Parameters<typeof bucketWith>[0], unknown]>([
   ["an array without ids", { merge: { "/o/*/v": "sum" } }, [{ v: 0 }]],
   ["a member called 0", { merge: { "/o/0": "sum" } }, { 0: 1 }],
+  ["an array in the place of an object", { merge: { "/o/v": "sum" } }, [1, 2]],
   ["an empty array", { merge: { "/o/0": "sum" } }, []],
   ["an array beside the objects that * means", { merge: { "/*/v": "sum" } }, ["a"]],
   ["other rules where the last write wins", { merge: { "/o": "set" }, conflicts: "lww" }, 1],

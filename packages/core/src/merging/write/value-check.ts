@@ -168,7 +168,7 @@ function againstRules(whole: Json, { rules, isLww }: Demands): Violation[] {
         if (at.rule === rule && !isForDeeperRules(value, pointer, rules))
           violations.push(mistypedAt(path, value, needed, rule));
       } else if (isJsonList(value) && name !== "*") {
-        if (value.length > 0 && namesElement(names, path.length)) refuse("only * names the elements of an array");
+        if (namesElement(value, names, path.length)) refuse("only * names the elements of an array");
       } else if (isJsonList(value) || isJsonObject(value)) {
         const isOne = isWholeRule(at.rule) || (at.rule === "set" && isJsonList(value));
         const inner = obstacle ?? (isOne ? IN_ONE_VALUE : undefined);
@@ -186,11 +186,14 @@ function againstRules(whole: Json, { rules, isLww }: Demands): Violation[] {
 }
 
 /**
- * Whether a rule's path means an element of the array that it meets after `depth` names. A path with a `*` before that
- * may be meant for objects, and reach an array by accident, unless its name looks like an index or an ID.
+ * Whether a rule's path means the elements of the array that it meets after `depth` names: its next name looks like an
+ * index or an ID, or is a field of an element, so a `*` is missing. Other paths are meant for objects, and reach the
+ * array by accident.
  */
-function namesElement(names: readonly string[], depth: number): boolean {
-  return !names.slice(0, depth).includes("*") || /^\d+$|=/.test(names[depth] as string);
+function namesElement(array: readonly Json[], names: readonly string[], depth: number): boolean {
+  const name = names[depth] as string;
+  if (/^\d+$|=/.test(name)) return array.length > 0;
+  return !names.slice(0, depth).includes("*") && array.some((each) => isJsonObject(each) && Object.hasOwn(each, name));
 }
 
 /** With the rules `/*` and `/*\/count`, a member may be a counter, or an object that has one. */
