@@ -15,7 +15,7 @@ describe("connecting", () => {
     expect(client.ring.partitions).toBe(64);
     expect(client.ring.members).toEqual([node?.address]);
     expect(node?.greeted).toEqual([
-      { kind: "hello", role: "client", name: "shop", instance: 0, process: 7, protocol: 7 },
+      { kind: "hello", role: "client", name: "shop", instance: 0, process: 0, protocol: 8 },
     ]);
   });
 

@@ -52,6 +52,8 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
     else if (consistent || rng.chance(0.5)) await bucket.put(names, ancestor);
     else await kv.injectConflict(documents, names, edits, { ancestor });
   }
+  // A read writes a clean merge back, which changes its context.
+  const withoutContext = (entry: object): object => (consistent ? entry : { ...entry, context: expect.any(String) });
   const entries = await collect(bucket.entries());
   let shown = 0;
   for (const [index, { paths }] of Object.entries(indexes)) {
@@ -62,12 +64,13 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
       const all = await collect(source.find(index, options));
       const expected = plainFind(entries, paths, search);
       // A copy keeps the cursor of a find, and leaves that of an entry out.
-      expect(unnamed(all.map((each) => Object.assign({}, each))), JSON.stringify([index, search])).toEqual(
-        unnamed(expected.map((each) => Object.assign({ cursor: expect.any(String) }, each))),
-      );
+      expect(
+        all.map((each) => Object.assign({}, each)),
+        JSON.stringify([index, search]),
+      ).toEqual(expected.map((each) => withoutContext(Object.assign({ cursor: expect.any(String) }, each))));
       const at = rng.below(all.length + 1);
       const next = await collect(source.find(index, { ...options, cursor: all[at - 1]?.cursor, limit: 2 }));
-      expect(unnamed(next)).toEqual(unnamed(all.slice(at, at + 2)));
+      expect(next).toEqual(all.slice(at, at + 2).map(withoutContext));
       shown += all.length;
     }
   }

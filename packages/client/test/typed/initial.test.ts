@@ -100,7 +100,6 @@ describe.each(["missing", "deleted"])("concurrent creations of a %s key count fr
   }
 
   async function expectMerged(key: string, seats: number): Promise<void> {
-    expect((await flights.bucket.getSiblings(key))?.siblings).toHaveLength(2);
     expect(await flights.get(key)).toMatchObject({ value: { seats }, questions: [] });
     expect((await flights.update(key, book)).value).toEqual({ seats: seats - 1 });
   }

@@ -84,9 +84,9 @@ describe("syncing", () => {
         restore();
         await ada.provider.destroy();
         expect(await room.loaded()).toBe(offline.getText().toJSON());
-        expect(ada.requests.filter(isUpdate).map(({ bytes }) => bytes < 100)).toEqual(
-          change === "nothing" ? [] : [true],
-        );
+        // A deletion is followed by the compaction that erases the deleted text.
+        const small = { deletion: [true, false], insertion: [true], nothing: [] }[change];
+        expect(ada.requests.filter(isUpdate).map(({ bytes }) => bytes < 100)).toEqual(small);
       }
     },
   );
