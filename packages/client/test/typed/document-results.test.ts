@@ -222,6 +222,10 @@ describe("I923: a call's result is what a read gives after it", () => {
         const call = rng.pick(Object.keys(calls)) as keyof typeof calls;
         const about = `seed ${seed}, step ${step}: ${call}`;
         const before = await documents.get(key);
+        const hadSiblings = ((await kv.bucket(documents.name).getSiblings(key))?.siblings.length ?? 0) > 1;
+        // A write-back gives the same value another context.
+        const comparable = (found: object | undefined): unknown =>
+          found && (hadSiblings || call === "retry") ? { ...found, context: undefined } : unnamed(found);
         const result = await calls[call]().catch((error: unknown) => ({ error }));
         kv.clearFailures();
         const read = await documents.get(key);
@@ -230,11 +234,11 @@ describe("I923: a call's result is what a read gives after it", () => {
             code: expect.stringMatching(/^(bad-|not-found|condition-)/),
             effect: "none",
           });
-          if (call !== "retry") expect(unnamed(read), about).toEqual(unnamed(before));
+          if (call !== "retry") expect(comparable(read), about).toEqual(comparable(before));
         } else if (call === "put" || call === "delete") {
           const { siblings = [] } = (await documents.bucket.getSiblings(key)) ?? {};
           expect(result, about).toHaveProperty("siblings", siblings.length);
-        } else expect(unnamed(result), about).toEqual(unnamed(read));
+        } else expect(comparable(result), about).toEqual(comparable(read));
         if (read !== undefined) reads.push(read);
       }
       const listed = (await all(documents.conflicts())).find((each) => each.key === key);

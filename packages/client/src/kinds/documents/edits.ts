@@ -244,7 +244,8 @@ export class Editing<T> {
     const own = peekContext(MERGING.text, contextBytes(written.context))?.vector;
     const late = repeat ? undefined : asRepeat(after?.versions.filter(({ dot }) => own?.covers(dot) === false));
     if (late !== undefined) written = await send(written.context, late).catch(inDoubt);
-    else if (after !== undefined && after.siblings.length > 1) await steps.writeBack(key, after, deadline);
+    else if (after !== undefined && after.siblings.length > 1)
+      written = { ...written, siblings: await steps.writeBack(key, after, deadline) };
     if (after?.contextText === written.context) rememberState(written.context, after);
     return asBase({ ...written, context: newReadName(readKinds.value) + written.context }, steps.codec, value);
   }

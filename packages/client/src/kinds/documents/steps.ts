@@ -153,7 +153,7 @@ export class DocumentSteps<T> implements Target<T> {
     writing.mayGrow = deadline.mayGrow;
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
-    if (done.after.siblings.length > 1) await this.writeBack(key, done.after, deadline);
+    if (done.after.siblings.length > 1) done = { ...done, siblings: await this.writeBack(key, done.after, deadline) };
     const context = contextText(done.context);
     // If the owner has applied a put's changes to a newer document, no stored version has the caller's value, and the
     // put returns the context that it was given. That context still stands for the earlier read, so return here, and do
@@ -168,7 +168,7 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /** Stores the key's versions after a write as one. That takes at most half of the time that the call has left. */
-  writeBack(key: Key, after: ReadResult, { endMs }: Deadline): Promise<void> {
+  writeBack(key: Key, after: ReadResult, { endMs }: Deadline): Promise<number> {
     return writeBack(this, key, after, (endMs - now()) / 2);
   }
 

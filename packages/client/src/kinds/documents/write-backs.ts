@@ -45,17 +45,22 @@ export function writeBackLater<T>(handle: Handle<T>, key: Key, read: ReadResult)
   queue.last = queue.last.then(() => writeBack(handle, key, own, defaultTimeoutMs)).then(() => queue.waiting--);
 }
 
-/** Writes back the versions of `read`. It never rejects: after a failure they stay, and a later read tries again. */
-export async function writeBack<T>(handle: Handle<T>, key: Key, read: ReadResult, timeoutMs: number): Promise<void> {
+/**
+ * Writes back the versions of `read`, and returns how many the key has then. It never rejects: after a failure they stay,
+ * and a later read tries again.
+ */
+export async function writeBack<T>(handle: Handle<T>, key: Key, read: ReadResult, timeoutMs: number): Promise<number> {
   const { name, transport, codec, options } = handle;
   try {
     const deadline = new Deadline(timeoutMs, { signal: undefined, closed: transport.closed });
     const view = await inTime(viewOf(codec, read), deadline);
-    if (view === undefined || view.questions.length > 0) return;
+    if (view === undefined || view.questions.length > 0) return read.siblings.length;
     await inTime(valueIn(codec, view), deadline);
     const writing = writingOf({ context: read.contextText }, { ...options, ttl: undefined }, JSON_TYPE);
     writing.timeoutMs = deadline.left("write");
     writing.document = { action: "touch", r: options.r };
-    await transport.put(name, key, new Uint8Array(), writing);
-  } catch {}
+    return (await transport.put(name, key, new Uint8Array(), writing)).siblings;
+  } catch {
+    return read.siblings.length;
+  }
 }

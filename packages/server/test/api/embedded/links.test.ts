@@ -55,7 +55,10 @@ test.concurrent("a till counts offline from its first start, through restarts, a
   const watch = omitting.documents("stock").watch();
   await watch.next();
   await sites.hq.documents("stock").put("ink", { stock: 3 });
-  expect((await watch.next()).value).toMatchObject({ key: "ink", value: { stock: 3 } });
+  let event = (await watch.next()).value;
+  // The write-back of the merged count may still arrive.
+  while (event?.key === "pen") event = (await watch.next()).value;
+  expect(event).toMatchObject({ key: "ink", value: { stock: 3 } });
   await watch.return();
   await expect(omitting.deleteBucket("stock")).rejects.toMatchObject(failure("bucket-linked", 'kv.links.remove("hq")'));
   await omitting.links.remove("hq");
