@@ -27,7 +27,6 @@ export * from "./connection/send-turn.js";
 export * from "./connection/slab-pool.js";
 export * from "./base/system-clock.js";
 export { certifiedBy, datesAdvice, distrustOf, namedIn } from "./base/tls/certified.js";
-export { dial } from "./base/tls/dial.js";
 export { ByteWindow } from "./base/waits/byte-window.js";
 export { WriteWindow } from "./base/waits/write-window.js";
 export { KeepAlive, keptAlive } from "./base/waits/keep-alive.js";

@@ -4,7 +4,7 @@
  * as stopped: if it returns, the running nodes refuse its handshake.
  */
 import type { SecureContext } from "node:tls";
-import { dial } from "@kvorum/client/internal";
+import { dial } from "@kvorum/client/internal/tls";
 import {
   COMMON_PROTOCOL,
   copyOf,

@@ -12,14 +12,8 @@
  * because only few are kept.
  */
 import { createServer, type Server, type Socket } from "node:net";
-import {
-  dial,
-  frameStats,
-  SendTurn,
-  SlabPool,
-  systemClock,
-  type FrameConnectionOptions,
-} from "@kvorum/client/internal";
+import { frameStats, SendTurn, SlabPool, systemClock, type FrameConnectionOptions } from "@kvorum/client/internal";
+import { dial } from "@kvorum/client/internal/tls";
 import {
   allMessages,
   Faults,
