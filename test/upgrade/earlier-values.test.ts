@@ -35,7 +35,7 @@ it("a removed diagnosis and a replaced salary are gone, and the next save still 
   await using kv = await connect([peer], { timeout: 60_000 });
   const people = kv.documents<Record<string, unknown>>("people");
   await people.patch("ada", { set: { "/city": "London" } });
-  await people.put("ada", { ...read?.value, name: "Ada L." }, { base: read?.value, context: read?.context });
+  await people.put("ada", { ...read?.value, name: "Ada L." }, { base: read });
   expect(await people.get("ada")).toMatchObject({
     value: { name: "Ada L.", city: "London", salary: "hidden", tags: ["a"] },
     questions: [],

@@ -31,8 +31,9 @@ async function saveTwice(node: KvorumNode, key: string, ttl: number): Promise<vo
 }
 
 async function expectPrice(node: KvorumNode, price: number): Promise<void> {
-  expect(await node.http.json(`${kv("shop", "pen")}?siblings=document`)).toMatchObject({ price });
+  // The plain read comes first, because that of a document writes the merge back.
   expect((await node.http.get(kv("shop", "pen"))).status).toBe(price === 10 ? 200 : 300);
+  expect(await node.http.json(`${kv("shop", "pen")}?siblings=document`)).toMatchObject({ price });
   await withClient(node, async (client) => {
     const articles = client.documents<Article>("shop");
     expect((await articles.get("pen"))?.value).toEqual({ price, name: "pen" });

@@ -40,7 +40,7 @@ async function completed(data: string, engine: string, content: Content): Promis
   await node.start();
   await expectContent(node, content);
   await node.kill();
-  expect(formatOf(data)).toBe(8);
+  expect(formatOf(data)).toBe(9);
   return Number(/is migrated.*"records":(\d+)/.exec(node.log.join("\n"))?.[1] ?? 0);
 }
 
@@ -70,7 +70,7 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [8] : [])]).toContain(
           format,
         );
-        expect(formatOf(data)).toBe(8);
+        expect(formatOf(data)).toBe(9);
         left.add(converted);
         if (code !== null) return expect(code).toBe(0);
       }

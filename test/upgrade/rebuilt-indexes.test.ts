@@ -12,7 +12,7 @@ it("finds give today's results for the documents and indexes of 0.4.0", async ()
   const formatOf = (): unknown => JSON.parse(readFileSync(join(root, "n1/FORMAT"), "utf8")).format;
   expect(formatOf()).toBe(6);
   const [node] = await started(membersIn(root), clockAt(endedAt + 60_000));
-  expect(formatOf()).toBe(8);
+  expect(formatOf()).toBe(9);
   for (const bucket of ["b", "orders"]) {
     const isBuilt = async (): Promise<boolean> => (await node.http.json(`/v1/indexes/${bucket}`)).indexes[0].ready;
     await until(`the index of ${bucket} is built`, isBuilt);
