@@ -112,7 +112,7 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
   const counters = onAll(counted, "counters");
   const patched = onFew("patched", SMALL_KEYS, often(plain, patch));
   const incremented = onFew("incremented", SMALL_KEYS, often(counted, increment));
-  const lists = onFew("list", LARGE_KEYS, (key) => plain.put(key, orderOf(LIST_BYTES)));
+  const lists = onFew("list", LARGE_KEYS, (key) => plain.put(key, orderOf(LIST_BYTES), { timeout: 60_000 }));
   const edited = onFew("edited", LARGE_KEYS, editEachCard);
   return {
     "document-get": documents(get),
