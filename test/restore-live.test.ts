@@ -402,6 +402,8 @@ it("after kill -9 nothing stays behind, and the same command finishes from the s
   expect(await merged("many", "raced")).toEqual({ n: 13 });
   expect(await readdir(path("tmp"))).toEqual([]);
   expect(await run(args, env(), restoreInProcess)).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
-  await client.documents("many").put("k100", { n: 101 }, { context: earlier?.context });
-  expect(await merged("many", "k100")).toEqual({ n: 101 });
+  // The document that was read has gone with its bucket.
+  const saving = client.documents("many").put("k100", { n: 101 }, { context: earlier?.context });
+  await expect(saving).rejects.toMatchObject({ code: "condition-failed", effect: "none" });
+  expect(await merged("many", "k100")).toEqual({ n: 100 });
 });

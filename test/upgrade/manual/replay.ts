@@ -46,6 +46,7 @@ export async function replay({ blocks, programs }: KeptPage, build: Build, portB
   };
   const functions = [
     "npm() { :; }",
+    "pip() { :; }",
     `program() { '${process.execPath}' "${folder}/$1.mjs"; }`,
     'curl() { command curl --verbose "$@" 2>>"$step.http"; }',
   ];
