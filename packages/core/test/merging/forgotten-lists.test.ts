@@ -1,6 +1,6 @@
 /** A save whose read is forgotten, beside other writes of a list without ids (I1474). */
 import * as fc from "fast-check";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { count } from "../counts.js";
 import { meet, sites, type Site } from "./sites.js";
 import type { Read } from "./support.js";
@@ -72,4 +72,42 @@ it("every change is in the value or in a conflict", async () => {
     }),
     { numRuns: count(100, 5_000), seed: 1 },
   );
+});
+
+describe("a forgotten save whose list equals that of a concurrent write is a conflict with it (I2710)", () => {
+  const RULES = { "/options/*/votes": "sum" } as const;
+  const pollOf = (votes: number): { options: object[] } => ({ options: [{ label: "pizza", votes }] });
+  const forget = (site: Site, read: Read, value: object): unknown =>
+    site.edit("put", value, { read, isForgotten: true, node: site.node });
+
+  it("two votes", () => {
+    const [site] = sites(pollOf(0), RULES);
+    const read = site.read();
+    forget(site.save(pollOf(1)), read, pollOf(1));
+    expect(site.questions).toEqual({ "/options": [pollOf(1).options, pollOf(1).options] });
+  });
+
+  it("two votes whose reads are both forgotten", () => {
+    const [site] = sites({ ...pollOf(0), title: "a" }, RULES);
+    const read = site.read();
+    forget(site.save({ note: "b" }), read, { ...pollOf(1), title: "a", note: "b" });
+    forget(site.save({}), read, { ...pollOf(1), title: "a", note: "b" });
+    expect(Object.keys(site.questions)).toEqual(["/options"]);
+  });
+
+  it("two additions to a nested list, of which one arrives later", () => {
+    const tableOf = (...bill: string[]): object => ({ tables: [{ id: 1, bill }] });
+    const [a, b] = sites(tableOf("tea"));
+    const read = a.read();
+    forget(a.save({ note: "b" }), read, { ...tableOf("tea", "beer"), note: "b" });
+    b.save(tableOf("tea", "beer"));
+    expect(Object.values(meet(a, b).questions)).toEqual([Array.from({ length: 2 }, () => ["tea", "beer"])]);
+  });
+
+  it("but not if its read had the other's change", () => {
+    const [site] = sites({ ...pollOf(0), title: "a" }, RULES);
+    const read = site.save(pollOf(1)).read();
+    forget(site.save({ note: "b" }), read, { ...pollOf(1), title: "c", note: "b" });
+    expect([site.value, site.questions]).toEqual([{ ...pollOf(1), title: "c", note: "b" }, {}]);
+  });
 });

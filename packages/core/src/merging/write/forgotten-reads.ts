@@ -16,7 +16,7 @@
  * the record gives the put's value the timestamp of the read, which is in the put's context, and Oslo is shown.
  *
  * The record also gives identities to the elements of a list without ids (sequences/forgotten-lists.ts). It keeps
- * an object apart from one that was created in its place, and says nothing else.
+ * an object apart from one that was created in its place, and a list apart from an equal one of another writer.
  */
 import { fail, type Outcome } from "../../base/failure.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
@@ -27,16 +27,18 @@ import { bornAt } from "../record/births.js";
 import { withFront } from "../record/codec.js";
 import { contentOf, recordOf } from "../record/contents.js";
 import { fitted } from "../record/fitting.js";
-import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
-import { boundOf, leafOf, type ChangeNode } from "../record/record.js";
+import { coversAll, NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
+import { UNNAMED } from "../record/notes.js";
+import { boundOf, FORGOTTEN, leafOf, type ChangeNode } from "../record/record.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { provenanceOfForgotten } from "../sequences/forgotten-lists.js";
+import { hasCounter } from "../sequences/groups.js";
 import { contentsOf, sequenceOf, type Sequence } from "../sequences/sequence.js";
 import type { MergeVersion, Place, RecordOptions } from "../types.js";
 import { valueAt } from "../values/answers.js";
-import { isJsonList, isJsonObject } from "../values/json.js";
-import { RulesAt, type MergeRules } from "../values/rules.js";
-import type { Shape } from "../values/shapes.js";
+import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
+import { asksAbout, RulesAt, type MergeRules } from "../values/rules.js";
+import { stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
 import { DOCUMENT_GONE, HANDOFF_MS } from "./outlived-reads.js";
 import type { FunctionInput } from "./versions-function.js";
 
@@ -73,7 +75,7 @@ export function unreachedRead(input: FunctionInput<unknown>, read: CausalContext
 
 /**
  * Makes the change record for a write whose writer had read versions that the node no longer has. `standing` has the
- * key's versions before the write. The record describes only paths at which the write would conflict with those
+ * key's versions before the write. The record describes only paths at which the write may conflict with other
  * versions, and is undefined if it has nothing to say.
  *
  * Without the versions that were read, the node cannot tell whether this writer has changed such a path, or has only
@@ -142,10 +144,68 @@ export function recordOfForgottenRead(
     const entry = { ...boundOf(OWN, OWN, OWN_STAMP), isExact: true, earlier: bornAt(birth && [birth]) };
     Object.assign(nodeAt(root, trail, { steps }), leafOf(entry));
   }
-  if (latest === undefined && !hasList && recreated.length === 0) return undefined;
+  const hasDoubt = saved.kind === "json" && doubtLists(root, trail, saved.value, others, context);
+  if (latest === undefined && !hasList && !hasDoubt && recreated.length === 0) return undefined;
   const encoding = { newest, valueBytes: value.length, text: options.text };
   const writers = writer === undefined || latest === undefined ? [] : [{ stamp: latest, writer }];
   return withFront(root, fitted(root, { ...encoding, read: NO_MARKS }), writers, encoding);
+}
+
+/**
+ * Gives an entry to each list without ids in `value` that has none at or above it, and returns whether there was one.
+ * `node` is the value's part of the record, and is modified.
+ *
+ * Such a list may equal that of a concurrent write because both writers have appended a beer, or have added a vote. Only
+ * the forgotten read could tell. A merge takes an entry without an earlier value for a change whose note is lost, and
+ * so reports a conflict with an equal list that has a note (I2710). That also holds for a write that arrives later.
+ *
+ * The other list has no note either if its own read was forgotten. So if a list with counters equals one that has
+ * changed since the read, its entry notes a computation.
+ */
+function doubtLists(
+  node: ChangeNode,
+  trail: Trail,
+  value: Json,
+  others: readonly MergeVersion[],
+  read: CausalContext,
+): boolean {
+  const isRoot = trail.parent === undefined;
+  if (typeof value !== "object" || (!isRoot && node.entry !== undefined)) return false;
+  const apart = takeApart([value], trail.rules.rule);
+  if (apart === undefined) {
+    if (!isJsonList(value) || value.length === 0 || !asksAbout(trail.rules.rule)) return false;
+    if (node.children !== undefined || node.entry?.provenance !== undefined) return false;
+    const isRival = (version: MergeVersion): boolean => {
+      const other = partAt(version, trail);
+      return !coversAll(read.vector, other.node?.entry?.marks ?? NO_MARKS) && sameJson(other.value, value);
+    };
+    const isCounting = trail.rules.has("sum") && value.some((each) => hasCounter(each, trail.rules.below("*")));
+    const entry = node.entry ?? boundOf(OWN, OWN, OWN_STAMP);
+    const earlier = [{ since: NO_MARKS, kept: FORGOTTEN, at: UNNAMED }];
+    node.entry = isCounting && others.some(isRival) ? { ...entry, isExact: true, earlier } : entry;
+    return true;
+  }
+  if (apart.shape === "[]" || (node.shape ?? apart.shape) !== apart.shape) return false;
+  let isFound = false;
+  for (const [key, part] of apart.parts[0] as Parts) {
+    if (typeof part !== "object") continue;
+    const below = trail.below(stepTo(apart.shape, key, part));
+    const child = node.children?.get(below.token) ?? { entry: undefined, shape: undefined, children: undefined };
+    if (!doubtLists(child, below, part, others, read)) continue;
+    node.shape = apart.shape;
+    (node.children ??= new Map()).set(below.token, child);
+    isFound = true;
+  }
+  return isFound;
+}
+
+/** The version's value at this path, and the path's node in its record. */
+function partAt(version: MergeVersion, trail: Trail): { value: Json | undefined; node: ChangeNode | undefined } {
+  const { text } = trail.hashing;
+  const nodeOf = ({ parent, token }: Trail): ChangeNode | undefined =>
+    parent === undefined ? recordOf(version, text) : nodeOf(parent)?.children?.get(token);
+  const content = contentOf(version, text);
+  return { value: content.kind === "json" ? valueAt(content.value, trail.steps) : undefined, node: nodeOf(trail) };
 }
 
 /**
@@ -153,12 +213,8 @@ export function recordOfForgottenRead(
  * version's record has no identities for it.
  */
 function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): Sequence | undefined {
-  const { text } = from.hashing;
-  let node: ChangeNode | undefined = recordOf(version, text);
-  let trail: Trail = from;
-  for (const step of steps) node = node?.children?.get((trail = trail.below(step)).token);
-  const content = contentOf(version, text);
-  const list = content.kind === "json" ? valueAt(content.value, steps) : undefined;
+  const trail = steps.reduce<Trail>((above, step) => above.below(step), from);
+  const { value: list, node } = partAt(version, trail);
   const provenance = node?.children === undefined ? node?.entry?.provenance : undefined;
   return isJsonList(list) ? sequenceOf(contentsOf(list), provenance) : undefined;
 }
