@@ -20,13 +20,35 @@ export const ARRIVED = 1;
 /** Stands for a computation by a write without an idempotency key. It cannot be a retry of any other. */
 export const UNNAMED = 2;
 
+/**
+ * An element with an id that a write has assigned has no note. Its entry has the write's name plus this number instead,
+ * which is above every name of a computation.
+ */
+const INSERTED = 2 ** 27;
+
 /** The number by which all attempts of one write note their computations. It fits a varint of 4 bytes. */
 export function computationName(writeId: Uint8Array | undefined): number {
   return writeId === undefined ? UNNAMED : Math.max(UNNAMED + 1, u32At(writeId, 0) >>> 5);
 }
 
 /** The entry's note, or 0 if it has none. */
-export function noteOf({ isExact, isAbsent, earlier: [last] }: PathEntry): number {
+export function noteOf(entry: PathEntry): number {
+  const note = numberIn(entry);
+  return note < INSERTED ? note : 0;
+}
+
+/** The entry of an inserted element with an id, so that {@link writeNameOf} gives the name of its write. */
+export function withWriteName(entry: PathEntry, writeId: Uint8Array): PathEntry {
+  return numberIn(entry) === 0 ? withNote(entry, INSERTED + computationName(writeId)) : entry;
+}
+
+/** The {@link computationName name} of the write that has computed or inserted the entry's value, or 0 if it is not known. */
+export function writeNameOf(entry: PathEntry): number {
+  const name = numberIn(entry) % INSERTED;
+  return name > UNNAMED ? name : 0;
+}
+
+function numberIn({ isExact, isAbsent, earlier: [last] }: PathEntry): number {
   return isExact && !isAbsent && last?.kept.kind !== "open" ? (last?.at ?? 0) : 0;
 }
 

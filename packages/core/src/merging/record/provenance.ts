@@ -85,7 +85,10 @@ export interface Origin {
    * of the list, is a line of a text, or was written by a release before 0.7.
    */
   readonly source: number;
-  /** If the write in `changed` has computed the element from its old content: that write's name (notes.ts). Else 0. */
+  /**
+   * The name (notes.ts) of the write in `changed`, if that has computed the element from its old content, or has inserted
+   * it while the list had unique ids. Else 0.
+   */
   readonly computedBy: number;
 }
 

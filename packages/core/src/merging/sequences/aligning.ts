@@ -15,6 +15,7 @@
  * insertion.
  */
 import { NO_MARKS, OWN, sameMarks } from "../record/marks.js";
+import { UNNAMED } from "../record/notes.js";
 import { originOf, tagOf } from "../record/provenance.js";
 import { canonicalJson } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
@@ -47,8 +48,18 @@ interface Element {
 const EVIDENCE: readonly ((a: Member, b: Member) => boolean)[] = [
   (a, b) => a.item.key === b.item.key && sameMarks(insertionOf(a.item), insertionOf(b.item)),
   (a, b) => sameMarks(insertionOf(a.item), insertionOf(b.item)),
+  areOfOneWrite,
   (a, b) => knows(a.version, b.item, b.version) && knows(b.version, a.item, a.version),
 ];
+
+/**
+ * Whether two attempts of one write have inserted the items while the list had unique ids (I2711). Such items have no
+ * tag in common, but the name of their write.
+ */
+function areOfOneWrite({ item: a }: Member, { item: b }: Member): boolean {
+  const isNamed = (item: Item): boolean => item.computedBy > UNNAMED && sameMarks(item.changed, insertionOf(item));
+  return a.key === b.key && a.computedBy === b.computedBy && isNamed(a) && isNamed(b);
+}
 
 /**
  * Whether every item of the sequence records which write inserted it.
@@ -110,7 +121,9 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
         byLabel.set(labelOf(item), [element]);
       const past = { firstBorn: insertionOf(item), changed: marksOf(item, version), disputed: item.disputed };
       const { source, computedBy } = item;
-      return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past, source, computedBy });
+      // The merged list may be stored before another attempt of the item's write arrives, so the item keeps its tag.
+      const name = hasOwnTag(item) && item.name !== 0 ? (tagOf(item) - element.index) >>> 0 : 0;
+      return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past, name, source, computedBy });
     });
   });
   return versions.map((version, at) => {
@@ -122,8 +135,9 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
 /**
  * Whether the item has the same tag (its ID across moves and retries) in any version that has it. That is so if it was
  * inserted after the list's provenance began, and was never moved. An older item is tagged by the index that it had
- * when the provenance began, which may differ between versions. A moved item may be such an older one.
+ * when the provenance began, which may differ between versions. A moved item may be such an older one. An older
+ * item with a `name` has kept its own tag through {@link withOneStart}.
  */
-function hasOwnTag({ born, firstBorn }: Item): boolean {
-  return born.length > 0 && firstBorn === undefined;
+function hasOwnTag({ born, firstBorn, name }: Item): boolean {
+  return born.length > 0 ? firstBorn === undefined : name !== 0;
 }

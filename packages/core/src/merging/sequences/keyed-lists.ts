@@ -14,7 +14,8 @@
 import { birthOf, bornAt } from "../record/births.js";
 import { carriesAny, marksOfChanges } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
-import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
+import { NO_MARKS, sameMarks, unionOf, type Marks } from "../record/marks.js";
+import { writeNameOf } from "../record/notes.js";
 import { originOf } from "../record/provenance.js";
 import { boundOf, leafOf, type ChangeNode, type PathEntry } from "../record/record.js";
 import { ORDER, type Trail } from "../record/trail.js";
@@ -35,7 +36,9 @@ export function sequenceOfElements(trail: Trail, list: Cursor): Sequence | undef
   const elements = Array.from(partsIn(list.value, shape) ?? [], ([key, element], index) => {
     const at = new Cursor(element, node?.children?.get(trail.below(stepTo(shape, key, element)).token), forParts);
     const disputed = carriesAny(at) ? marksOfChanges(at) : NO_MARKS;
-    const origin = { ...originOf(NO_MARKS, index), firstBorn: insertionIn(at.entry), changed: at.marks, disputed };
+    const firstBorn = insertionIn(at.entry);
+    const computedBy = at.node?.entry !== undefined && sameMarks(firstBorn, at.marks) ? writeNameOf(at.entry) : 0;
+    const origin = { ...originOf(NO_MARKS, index), firstBorn, changed: at.marks, disputed, computedBy };
     return itemOf(sequence.items[index] as Item, origin);
   });
   const reordered = node?.children?.get(ORDER)?.entry?.marks ?? NO_MARKS;

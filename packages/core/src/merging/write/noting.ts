@@ -11,7 +11,7 @@
  */
 import { isBirth } from "../record/births.js";
 import type { Cursor } from "../record/cursor.js";
-import { ARRIVED, computationName, PLACED, withNote } from "../record/notes.js";
+import { ARRIVED, computationName, PLACED, withNote, withWriteName } from "../record/notes.js";
 import { OWN } from "../record/marks.js";
 import { hashOf, runsOf, tagOf, type Provenance, type Run } from "../record/provenance.js";
 import { leafOf, type ChangeNode, type PathEntry } from "../record/record.js";
@@ -100,6 +100,7 @@ class Notes {
     } else if ((old.value ?? null) === null) {
       this.#noteCreated(trail, node, next as Json, entry);
       if (this.#startsCount(trail, next as Json) && !this.#hasArrived(trail.step)) this.#noteComputed(node);
+      this.#nameInsertion(trail, node);
     } else if ((this.options.purpose === "compute" || trail.rules.has("sum")) && asksAbout(trail.rules.rule)) {
       if (computationOf(old.value, next as Json, trail.rules, this.options) !== 0) this.#noteComputed(node);
     }
@@ -118,6 +119,17 @@ class Notes {
     const entry = node.entry as PathEntry;
     const [last] = entry.earlier;
     if (last !== undefined && !isBirth(last.kept)) node.entry = withNote(entry, computationName(writeId));
+  }
+
+  /**
+   * An id normally tells that two attempts of a write have inserted one element. But if a concurrent write repeats any
+   * id, the list is merged as one without ids, and only the write's name tells that (I2711).
+   */
+  #nameInsertion({ step }: Trail, node: ChangeNode): void {
+    const { writeId = this.options.receipt } = this.options;
+    const entry = node.entry as PathEntry;
+    const isInsertion = typeof step === "object" && step.by !== undefined && entry.earlier[0]?.kept.kind === "absent";
+    if (isInsertion && writeId !== undefined) node.entry = withWriteName(entry, writeId);
   }
 
   /** Notes the additions and arrivals in a value that the write has created. `creation` is the entry that says so. */

@@ -1,0 +1,48 @@
+/** A save that both sides of a network partition have run adds its line once, also where some versions repeat an id (I2711). */
+import { expect, it } from "vitest";
+import { meet, sites, type Site } from "./sites.js";
+import type { Read } from "./support.js";
+
+/** The first letter of a name is the line's id. */
+const lineOf = (name: string): object => ({ sku: name[0], name });
+const namesOf = (site: Site): string[] => site.value.lines.map(({ name }: { name: string }) => name).sort();
+const add = (site: Site, name: string): Site => site.update(({ lines }) => lines.push(lineOf(name)), "put");
+const writeBack = (site: Site): Site => site.save({});
+
+function send(site: Site, read: Read, names: string[], save = 7): void {
+  site.edit("put", { lines: names.map(lineOf) }, { read, node: site.node, receipt: new Uint8Array(8).fill(save) });
+}
+
+it("a resent line with an id of its own is kept once beside a repeated id", () => {
+  const [a, b] = sites({ lines: [lineOf("a1")] });
+  const read = a.read();
+  add(b, "a2");
+  for (const site of [a, b]) send(site, read, ["a1", "x1"]);
+  writeBack(b);
+  add(a, "y1");
+  expect([namesOf(meet(a, b)), a.questions]).toEqual([["a1", "a2", "x1", "y1"], {}]);
+});
+
+it("a resent line that repeats an id is kept once after one attempt was merged with another list", () => {
+  const [a, b] = sites({ lines: [lineOf("a1")] });
+  const read = a.read();
+  add(b, "z1");
+  for (const site of [a, b]) send(site, read, ["a1", "a2"]);
+  writeBack(b);
+  add(a, "y1");
+  expect([namesOf(meet(a, b)), a.questions]).toEqual([["a1", "a2", "y1", "z1"], {}]);
+});
+
+it("equal lines of two users both stay if they repeat an id", () => {
+  const [a, b] = sites({ lines: [lineOf("a1")] });
+  add(add(a, "y1"), "a2");
+  add(b, "a2");
+  expect(namesOf(meet(a, b))).toEqual(["a1", "a2", "a2", "y1"]);
+});
+
+it("equal lines of two saves both stay beside a repeated id", () => {
+  const [a, b] = sites({ lines: [lineOf("a1")] });
+  for (const site of [a, b]) send(site, site.read(), ["a1", "x1"], site.node);
+  add(add(b, "a2"), "y1");
+  expect(namesOf(meet(a, b))).toEqual(["a1", "a2", "x1", "x1", "y1"]);
+});
