@@ -46,3 +46,27 @@ it("equal lines of two saves both stay beside a repeated id", () => {
   add(add(b, "a2"), "y1");
   expect(namesOf(meet(a, b))).toEqual(["a1", "a2", "x1", "x1", "y1"]);
 });
+
+it.each([
+  ["as it was", ["a", "x", "y"]],
+  ["moved", ["x", "a", "y"]],
+  ["removed", ["a", "y"]],
+])("a resend with a base changes nothing if the document has its element: %s", (_, later) => {
+  const [site] = sites({ list: ["a"] });
+  const how = { read: site.read(), base: site.value, receipt: new Uint8Array(8).fill(7), attempt: "retry" } as const;
+  site.edit("put", { list: ["a", "x"] }, how);
+  site.save({ list: ["a", "x", "y"] }).save({ list: later });
+  site.edit("put", { list: ["a", "x"] }, { ...how, isForgotten: true });
+  expect([site.value, site.questions]).toEqual([{ list: later }, {}]);
+});
+
+it("a resend with a base counts its vote once, and another user's equal save is not taken for it", () => {
+  const pollOf = (votes: number): object => ({ options: [{ label: "pizza", votes }] });
+  const [site] = sites(pollOf(0), { "/options/*/votes": "sum" });
+  const how = { read: site.read(), base: site.value, receipt: new Uint8Array(8).fill(7), attempt: "retry" } as const;
+  site.edit("put", pollOf(1), how);
+  site.edit("put", pollOf(1), { ...how, isForgotten: true });
+  expect([site.value, site.questions]).toEqual([pollOf(1), {}]);
+  site.edit("put", pollOf(1), { ...how, isForgotten: true, receipt: new Uint8Array(8).fill(8) });
+  expect(Object.keys(site.questions)).toEqual(["/options"]);
+});

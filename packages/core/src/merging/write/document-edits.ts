@@ -29,6 +29,7 @@ import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showValues, type ShownDocument } from "../read/document.js";
 import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../values/json.js";
 import { migratedDepth, startAmong, startIn } from "./derived.js";
+import { includesAttempt } from "./earlier-attempts.js";
 import { editOfBase, withDerived } from "./edit-of-base.js";
 import { keptExpiry, type Expiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
@@ -419,7 +420,9 @@ class Editor {
     const current = this.#baseOf(versions);
     const shown = this.input.vector.dominates(vector) ? this.#show(current.versions) : undefined;
     if (shown === undefined) return undefined;
-    const recreated = objectsRecreatedSince(vector, current.versions, rules, this.#options);
+    const { writeId = this.input.receipt } = this.input;
+    const isApplied = writeId !== undefined && includesAttempt(valuesOf(current.versions), writeId, vector, text);
+    const recreated = isApplied ? [] : objectsRecreatedSince(vector, current.versions, rules, this.#options);
     if (recreated.some((steps) => editsObject(base, saved, steps)))
       return ok(this.#besidePresent(base, context, expiry));
     const open =
@@ -429,7 +432,8 @@ class Editor {
     );
     const start = startIn(this.input.argument.start, text);
     const from = start === undefined ? base : withDerived(base, start[1], shown.value);
-    const values = { base: from, present: shown.value, saved, unseen: unseen ?? [] };
+    // A resend whose changes the document has already is stored as a save that changes nothing.
+    const values = { base: from, present: shown.value, saved: isApplied ? from : saved, unseen: unseen ?? [] };
     const { merged, disputed } = editOfBase(values, rules, {
       ...this.#options,
       purpose: PURPOSES[this.input.argument.action],
