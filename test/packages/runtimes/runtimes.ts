@@ -119,7 +119,7 @@ export function describeRuntimes(projectOf: () => string): void {
 
     it("Vite, for a page in Chromium", async () => {
       // `npm run size` guards the client's size, which is above the 500 kB at which Vite warns.
-      await buildWithVite({ build: { chunkSizeWarningLimit: 600 } });
+      await buildWithVite({ build: { chunkSizeWarningLimit: 700 } });
       const preview = { host: "127.0.0.1", port: pagePort, strictPort: true };
       const server = await vite.preview({ root: sources, configFile: false, logLevel: "silent", preview });
       onTestFinished(() => server.close());
