@@ -374,4 +374,15 @@ describe("a write beside an open conflict of an array without ids", () => {
     update(key, (value) => value.splice(value.indexOf("c"), 1));
     expect(shown(key)).toEqual(clean("abde".split("")));
   });
+
+  it("I2720: shows an element once if a writer drags it to its place in the other order, while another writes", () => {
+    const key = raced("abcdefghij".split(""), ["cabdehfgij".split(""), "abdecfgijh".split("")]);
+    const early = key.read();
+    update(key, (value) => value.unshift(...value.splice(value.indexOf("c"), 1)));
+    update(key, (value) => value.push("x"));
+    update(key, (value) => value.push("y"), early, 2);
+    const { value, open } = shown(key);
+    expect(Object.keys(open)).toEqual([""]);
+    for (const list of [value, ...(open[""] as string[][])]) expect(list.toSorted().join("")).toBe("abcdefghijxy");
+  });
 });

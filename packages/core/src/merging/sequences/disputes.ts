@@ -73,6 +73,12 @@ export function afterDispute(
   const places = new Set([own, ...staying].flatMap(({ disputes }) => [...disputes.keys()]));
   const open = new Set([...places].filter((place) => staying.some((rival) => edit.stillDisputes(rival, place))));
   const left = staying.filter((rival) => [...open].some((place) => edit.differsFrom(rival, place)));
+  // Resolving a dispute may give an element a new identity. A merge then drops a concurrent write's copy of the old one
+  // only if the resolving version carries no conflict (`slotOf`), and otherwise has the element twice. So while a rival is
+  // left, such a dispute stays open even though all values have the same elements there (I2720).
+  if (write.kind === "list" && left.length > 0)
+    for (const place of edit.placesNeedingNewIds(rivals))
+      if (!left.some((rival) => edit.differsFrom(rival, place))) open.add(place);
   return {
     provenance: edit.provenance(open, rivals),
     rivals: withOldestJoined(left, open, write.kind).map((rival) => edit.carry(rival, open)),
@@ -152,6 +158,12 @@ class DisputedEdit {
     return places.length > 0 && places.every((place) => this.#hasChangesOf(rival, place));
   }
 
+  /** The disputes in which the write keeps an item that some rival lacks. Resolving one gives that item a new identity. */
+  placesNeedingNewIds(rivals: readonly Disputing[]): number[] {
+    const isShared = sharedBy(rivals);
+    return [...this.shown.disputes.keys()].filter((place) => !this.#leftAt(place).every(isShared));
+  }
+
   /**
    * The provenance of the written list or text. `open` has the positions of the disputes that remain after the write.
    * Their items are marked as still in conflict, and the items of the other disputes as set by this write, which has
@@ -159,13 +171,13 @@ class DisputedEdit {
    */
   provenance(open: ReadonlySet<number>, rivals: readonly Disputing[]): Provenance {
     const places = new Map([...this.shown.disputes.keys()].flatMap((at) => this.#leftAt(at).map((item) => [item, at])));
-    const ids = rivals.map(({ disputes }) => new Set([...disputes.values()].flat().map(idOf)));
+    const isShared = sharedBy(rivals);
     let index = this.#edit.placed;
     const items = this.#edit.items.map((item): Item => {
       const place = places.get(item);
       if (place === undefined) return item;
       if (open.has(place)) return this.#carried(item);
-      if (ids.every((each) => each.has(idOf(item)))) return { ...item, changed: OWN, disputed: NO_MARKS };
+      if (isShared(item)) return { ...item, changed: OWN, disputed: NO_MARKS };
       // The write resolves the dispute by keeping an item that some rival lacks. The item gets a new identity, as if
       // this write had inserted it. Under its old identity, a later merge with a version that has removed it would find
       // the same conflict again.
@@ -299,6 +311,12 @@ class DisputedEdit {
       undefined,
     );
   }
+}
+
+/** Returns a test of whether all `rivals` have a disputed item with the same identity as the given one. */
+function sharedBy(rivals: readonly Disputing[]): (item: Item) => boolean {
+  const ids = rivals.map(({ disputes }) => new Set([...disputes.values()].flat().map(idOf)));
+  return (item) => ids.every((each) => each.has(idOf(item)));
 }
 
 function textOf(lines: readonly (Content | undefined)[]): string {
