@@ -18,7 +18,15 @@ import { LAST_RELEASE } from "./releases.js";
  * Wrong results of a release that were corrected on purpose. `difference` is the beginning of what this test reports.
  * Those of earlier releases have no effect, and can go.
  */
-const CORRECTED: readonly { release: string; command: string; difference: string; reason: string }[] = [];
+const CORRECTED: readonly { release: string; command: string; difference: string; reason: string }[] = [
+  "lines/0/json/conflicts",
+  "lines/0/json/total",
+].map((difference) => ({
+  release: "0.7.0",
+  command: "/v1/conflicts?state=open&order=newest",
+  difference,
+  reason: "An earlier page has read carts/alice as a document, which now writes its clean merge back.",
+}));
 
 /** Upgrade steps, as edits of the commands and programs that need them. Both builds run the edited ones. */
 const STEPS: readonly { release: string; from: string; to: string; reason: string }[] = [];

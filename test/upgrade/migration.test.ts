@@ -67,7 +67,7 @@ describe.each(["log", "lmdb"])("with the engine %s", (engine) => {
         const { converted, held } = await migrate(data, engine);
         expect(held).toEqual(whole.held);
         // Earlier releases must refuse a folder that is half converted.
-        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [8] : [])]).toContain(
+        expect([1002, ...(converted === whole.converted ? [2] : []), ...(converted === 0 ? [9] : [])]).toContain(
           format,
         );
         expect(formatOf(data)).toBe(9);
@@ -115,7 +115,7 @@ it("a folder on which the earlier release runs is refused, and stays as it is", 
   lock(`${boot} 1`);
   const { code, stderr } = await kvorum(["check", "--data", data, "--migrate"]);
   expect([code, stderr]).toEqual([0, expect.stringContaining("is migrated")]);
-  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([8, ["FORMAT", "log"]]);
+  expect([formatOf(data), readdirSync(data).toSorted()]).toEqual([9, ["FORMAT", "log"]]);
 });
 
 it("a backup of a stopped folder of format 2 is restored, and reinstate opens such a folder", async () => {
