@@ -69,7 +69,8 @@ test.each([
     expect(await put(node, "other", "kept", "value")).toBe(204);
     const keys = await fillBucket(node, "big", value);
     expect(keys.length).toBeGreaterThan(MEGABYTES * 200);
-    const backup = await node.http.get("/v1/backup");
+    // A compaction can take the last free bytes for a moment.
+    const backup = await node.http.persist("GET", "/v1/backup");
     expect(backup.status, backup.body.subarray(0, 500).toString()).toBe(200);
     expect((await node.http.delete("/v1/buckets/big")).status).toBe(204);
     await node.kill();

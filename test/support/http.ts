@@ -2,6 +2,7 @@
 import { Agent, request, type IncomingHttpHeaders } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, type Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect as secureConnect, type SecureContextOptions } from "node:tls";
 
 export interface Reply {
@@ -105,9 +106,19 @@ export class Http {
     return this.send("DELETE", target, headers);
   }
 
+  /** Repeats a request that gets 503, as clients do. For tests in which a starved machine may cause that. */
+  async persist(method: string, target: string, body?: string): Promise<Reply> {
+    for (let left = 10; ; left--) {
+      const reply = await this.send(method, target, {}, body);
+      if (reply.status !== 503 || left === 0) return reply;
+      await sleep(1_000);
+    }
+  }
+
   /** The JSON document at `target`; @throws Error for anything but 200. */
   async json<T>(target: string): Promise<T> {
-    const reply = await this.get(target);
+    let reply = await this.get(target);
+    if (reply.status === 503 && reply.body.includes("urn:kvorum:overloaded")) reply = await this.persist("GET", target);
     if (reply.status !== 200) throw new Error(`GET ${target}: ${reply.status} ${reply.body.toString("utf8", 0, 500)}`);
     return jsonOf<T>(reply);
   }

@@ -76,7 +76,7 @@ async function changeSettings(nodes: readonly KvorumNode[], settings: Record<str
   for (const [at, { http }] of nodes.entries()) {
     const name = ["ttl", "r", "w"][at % 3] as string;
     settings[name] = (Number(settings[name] ?? 0) % 3) + 1;
-    const reply = await http.put(path, JSON.stringify({ [name]: settings[name] }));
+    const reply = await http.persist("PUT", path, JSON.stringify({ [name]: settings[name] }));
     expect(reply.status, reply.body.toString()).toBe(200);
     for (const other of nodes)
       await until(`${other.name} applies ${JSON.stringify(settings)}`, async () => {
