@@ -123,6 +123,9 @@ const outside = {
   sequence: { groupOrder: 2 },
 };
 
+/** Its load keeps both cores busy, and it demands that no request is shed. So no other file runs beside it. */
+const alone = ["test/upgrade/upgrade.test.ts"];
+
 /** Where test/run.mjs wants to learn the times of the files, and which have failed. */
 const report = process.env["KVORUM_TEST_REPORT"];
 
@@ -169,7 +172,8 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: elsewhere, ...outside } },
+      { test: { name: "outside", include: ["test/**/*.test.ts"], exclude: [...elsewhere, ...alone], ...outside } },
+      { test: { name: "outside-alone", include: alone, exclude: elsewhere, ...outside, sequence: { groupOrder: 3 } } },
       {
         ...code,
         plugins: [fakeOverUrl, ...("plugins" in code ? code.plugins : [])],
