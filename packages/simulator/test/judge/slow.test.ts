@@ -1,3 +1,4 @@
+// tier: more
 /** A slow member slows no request, and that costs no guarantee (I1450 to I1456, I2500 to I2502). slow-seeds.test.ts has the other faults and sizes. */
 import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";

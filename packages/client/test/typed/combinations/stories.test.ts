@@ -1,3 +1,4 @@
+// tier: more
 /**
  * I1520: the features that the guides recommend work together. The same stories run for each schema, kind of list, way to write and
  * state of the document. What they expect does not depend on any of those: it is the users' changes, applied to a plain value.
