@@ -63,6 +63,18 @@ describe("a node whose allocator has kept most of its memory", () => {
   });
 });
 
+describe("a node whose allocator has kept the room for a worker too", () => {
+  const cluster = useCluster(options);
+
+  it("I1570: returns that memory to the system, and takes large patches", async () => {
+    const node = cluster().node(0);
+    process.kill(node.pid, "SIGALRM");
+    await until("the memory was filled", async () => (await peakMiB(node, async () => {})) > 450);
+    await patchLarge(node.http);
+    expect(residentMiB(node)).toBeLessThan(300);
+  });
+});
+
 describe("a node whose memory is used up", () => {
   const cluster = useCluster(options);
   const LARGE = JSON.stringify({ text: "x".repeat(200_000) });

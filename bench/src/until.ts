@@ -25,7 +25,10 @@ export async function lookUntil<T>(what: string, look: Look<T>, patience: Patien
     } catch (error) {
       last = error;
     }
-    if (performance.now() > endMs) throw new Error(`not within ${deadlineMs} ms: ${what}`, { cause: last });
+    if (performance.now() > endMs) {
+      const why = last instanceof Error ? ` (${last.message.slice(0, 300)})` : "";
+      throw new Error(`not within ${deadlineMs} ms: ${what}${why}`, { cause: last });
+    }
     await pause(nextMs);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Preloaded into a node: lets it find so many MiB of memory as `KVORUM_TEST_MEMORY_MIB` says. Nothing enforces that limit.
  * SIGURG makes the node use more than the limit, and the next one lets go of that. SIGWINCH fills its memory to 410 MiB, in
- * a thread, where it looks like memory that the allocator has kept.
+ * a thread, where it looks like memory that the allocator has kept. SIGALRM makes the allocator really keep 400 MiB, as a flood can.
  */
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";
@@ -18,3 +18,10 @@ process.on("SIGURG", () => {
 
 const FILL = `const kept = Buffer.alloc(410 * 2 ** 20 - process.memoryUsage.rss(), 1); setInterval(() => kept, 60_000);`;
 process.on("SIGWINCH", () => new Worker(FILL, { eval: true, env: {}, execArgv: [] }).unref());
+
+// The C allocator shrinks its heap only from the end, so the few buffers that stay hold on to all that lies between them.
+const staying = [];
+process.on("SIGALRM", () => {
+  const buffers = Array.from({ length: 6_400 }, () => Buffer.alloc(64 * 1024, 1));
+  staying.push(...buffers.filter((_, at) => at % 100 === 99));
+});

@@ -4,6 +4,7 @@
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { returnFreedMemory } from "./memory/allocator.js";
 
 /**
  * The V8 flags for a process that runs only a node, whatever its memory budget. V8 reads each of them when it needs it,
@@ -60,13 +61,16 @@ type Collect = (options?: typeof RETURNING_PAGES) => void;
 let collect: Collect | undefined;
 
 /**
- * Runs a full garbage collection. A thorough one takes longer, and also returns the heap's empty pages to the system.
- * In an embedded node it does nothing, unless the program was started with `--expose-gc`.
+ * Runs a full garbage collection. A thorough one takes longer, and also returns the heap's empty pages and the memory of
+ * freed buffers to the system. In an embedded node it does nothing, unless the program was started with `--expose-gc`.
  */
 export function collectGarbage(isThorough: boolean): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;
-  collect?.();
-  if (isThorough) collect?.(RETURNING_PAGES);
+  if (collect === undefined) return;
+  collect();
+  if (!isThorough) return;
+  collect(RETURNING_PAGES);
+  returnFreedMemory();
 }
 
 /**
