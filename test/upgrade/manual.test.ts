@@ -56,7 +56,7 @@ function useBuilds(): readonly [Build, Build] {
     writeFileSync(file, text);
   }
   return [
-    { program: join(before, "node_modules/kvorum/bin/kvorum.js"), folder: before },
+    { program: join(before, "node_modules/kvorum/bin/kvorum.js"), folder: before, mayExitEarly: true },
     { program: bin, folder: now },
   ];
 }

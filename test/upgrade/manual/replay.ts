@@ -9,6 +9,8 @@ export interface Build {
   readonly program: string;
   /** A folder in which a program's imports find its packages. */
   readonly folder: string;
+  /** Whether its client may let a program exit while a call waits to be sent again, as that of 0.7.0 does. */
+  readonly mayExitEarly?: boolean;
 }
 
 export interface Outcome {
@@ -24,6 +26,10 @@ export interface Outcome {
 /** A node runs in the background, and the shell of the guides waits for its line `ready`. */
 const isStart = (command: string): boolean => command.startsWith("kvorum start ");
 
+/** Adds a timer that holds the process open until the program's last line. */
+const keptAlive = (code: string): string =>
+  `const keepAlive = setInterval(() => {}, 1_000); ${code}\nclearInterval(keepAlive);\n`;
+
 export const envOf = ({ folder }: Build): Record<string, string> => ({
   XDG_STATE_HOME: join(folder, "state"),
   AWS_EC2_METADATA_DISABLED: "true",
@@ -33,11 +39,10 @@ export const envOf = ({ folder }: Build): Record<string, string> => ({
 export async function replay({ blocks, programs }: KeptPage, build: Build, portBase: number): Promise<Outcome[]> {
   const folder = mkdtempSync(join(build.folder, "page-"));
   const addressOf = (port: string): string => `127.0.0.1:${portBase + Number(port) - 7400}`;
-  for (const [name, code] of Object.entries(programs))
-    writeFileSync(
-      join(folder, `${name}.mjs`),
-      code.replaceAll(/127\.0\.0\.1:(74\d\d)/g, (_, port: string) => addressOf(port)),
-    );
+  for (const [name, code] of Object.entries(programs)) {
+    const local = code.replaceAll(/127\.0\.0\.1:(74\d\d)/g, (_, port: string) => addressOf(port));
+    writeFileSync(join(folder, `${name}.mjs`), build.mayExitEarly === true ? keptAlive(local) : local);
+  }
   const commands: string[] = [];
   const recording = (command: string): string => {
     if (isStart(command)) return command;
