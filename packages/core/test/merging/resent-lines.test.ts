@@ -1,5 +1,5 @@
 /** A save that both sides of a network partition have run adds its line once, also where some versions repeat an id (I2711). */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { meet, sites, type Site } from "./sites.js";
 import type { Read } from "./support.js";
 
@@ -69,4 +69,83 @@ it("a resend with a base counts its vote once, and another user's equal save is 
   expect([site.value, site.questions]).toEqual([pollOf(1), {}]);
   site.edit("put", pollOf(1), { ...how, isForgotten: true, receipt: new Uint8Array(8).fill(8) });
   expect(Object.keys(site.questions)).toEqual(["/options"]);
+});
+
+describe("I2713: what one side has done to a resent line holds", () => {
+  const edit = (site: Site, change: (lines: { name: string }[]) => unknown): Site =>
+    site.update(({ lines }) => change(lines), "put");
+  const remove = (site: Site, name: string): Site =>
+    edit(site, (lines) => lines.splice(lines.map((line) => line.name).indexOf(name), 1));
+  const rename = (site: Site, name: string, to: string): Site =>
+    edit(site, (lines) =>
+      Object.assign(
+        lines.find((line) => line.name === name)!,
+        { name: to },
+      ),
+    );
+
+  const firstSides: Record<string, [(site: Site) => unknown, string[]]> = {
+    "it is removed": [(site) => remove(site, "x1"), []],
+    "it is changed": [(site) => rename(site, "x1", "x2"), ["x2"]],
+    "a new line gets its id": [(site) => add(remove(site, "x1"), "x2"), ["x2"]],
+    "it is removed while its id is repeated": [(site) => add(remove(add(site, "x2"), "x1"), "z1"), ["x2", "z1"]],
+    "it is removed before an id is repeated": [(site) => add(add(remove(site, "x1"), "z1"), "z2"), ["z1", "z2"]],
+    "it is left alone": [(site) => add(site, "z1"), ["x1", "z1"]],
+  };
+  const secondSides: Record<string, [(site: Site) => unknown, string[]]> = {
+    "a write-back": [writeBack, []],
+    "another line": [(site) => add(site, "y1"), ["y1"]],
+    "a repeated id": [(site) => add(site, "a2"), ["a2"]],
+    "an id that was repeated for a while": [(site) => add(remove(add(site, "a2"), "a2"), "y1"), ["y1"]],
+  };
+  const cases = Object.keys(firstSides).flatMap((first) => Object.keys(secondSides).map((second) => [first, second]));
+
+  it.each(cases)("%s, beside %s", (first, second) => {
+    const [a, b] = sites({ lines: [lineOf("a1")] });
+    const read = a.read();
+    for (const site of [a, b]) send(site, read, ["a1", "x1"]);
+    const [[onA, ofA], [onB, ofB]] = [firstSides[first!]!, secondSides[second!]!];
+    onA(a);
+    onB(b);
+    const expected = ["a1", ...ofA, ...ofB].sort();
+    expect([namesOf(meet(a, b)), a.questions]).toEqual([expected, {}]);
+    expect(namesOf(meet(add(a, "n1"), b))).toEqual([...expected, "n1"].sort());
+  });
+
+  it("also if the line repeats an id when it is sent", () => {
+    const [a, b] = sites({ lines: [lineOf("a1")] });
+    const read = a.read();
+    for (const site of [a, b]) send(site, read, ["a1", "a2"]);
+    add(remove(a, "a2"), "z1");
+    add(b, "y1");
+    expect([namesOf(meet(a, b)), a.questions]).toEqual([["a1", "y1", "z1"], {}]);
+  });
+
+  it("also if the line has a counter", () => {
+    const [a, b] = sites({ lines: [lineOf("a1")] }, { "/lines/*/qty": "sum" });
+    const how = { read: a.read(), receipt: new Uint8Array(8).fill(7) };
+    for (const site of [a, b])
+      site.edit("put", { lines: [lineOf("a1"), { ...lineOf("x1"), qty: 2 }] }, { ...how, node: site.node });
+    remove(a, "x1");
+    add(b, "y1");
+    expect([namesOf(meet(a, b)), a.questions]).toEqual([["a1", "y1"], {}]);
+  });
+
+  it("but a change on the other side is a conflict with its removal", () => {
+    const [a, b] = sites({ lines: [lineOf("a1")] });
+    const read = a.read();
+    for (const site of [a, b]) send(site, read, ["a1", "x1"]);
+    remove(a, "x1");
+    rename(b, "x1", "x2");
+    expect(Object.values(meet(a, b).questions).flat()).toContainEqual(lineOf("x2"));
+  });
+
+  it("and an equal line of another save stays", () => {
+    const [a, b] = sites({ lines: [lineOf("a1")] });
+    const read = a.read();
+    for (const site of [a, b]) send(site, read, ["a1", "x1"], site.node);
+    add(remove(add(a, "x2"), "x1"), "z1");
+    add(add(b, "y1"), "a2");
+    expect(namesOf(meet(a, b))).toContain("x1");
+  });
 });

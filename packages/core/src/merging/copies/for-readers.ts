@@ -21,6 +21,7 @@ import { hasEarlierValue, keptWhole, withValuesForgotten } from "../record/earli
 import { encodedWhole } from "../record/fitting.js";
 import { withEarlier } from "../record/forgetting.js";
 import { noteOf } from "../record/notes.js";
+import { insertersOf } from "../record/inserters.js";
 import { lineageIn, stateLineage } from "../record/lineage.js";
 import { coversAll, OWN_STAMP } from "../record/marks.js";
 import { namelessToken, withoutNameless } from "../record/nameless.js";
@@ -72,6 +73,7 @@ export function recordsForReaders(versions: readonly MergeVersion[], hashing: Ha
     const filtered = new Filter(versions, index).filtered(root, "", path);
     const given = versions.length === 1 ? withoutNameless(filtered) : filtered;
     stateLineage(given, lineageIn(root));
+    given.inserters = insertersOf(versions[index] as MergeVersion, text);
     return given;
   });
 }

@@ -35,6 +35,7 @@ import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/gr
 import { interleaved, isKeyed, putTogether, stepTo, type Parts, type Shape } from "../values/shapes.js";
 import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type MergePath } from "./merge-path.js";
 import type { MergeOptions, OpenPath, Place } from "../types.js";
+import { withoutRepeatedInsertions } from "./repeated-insertions.js";
 import { hasReplacement } from "./replacements.js";
 
 /** The result of merging one path. */
@@ -177,8 +178,9 @@ export class Walk {
    * counter with an open conflict, each remaining side then gets the increments that were made during the conflict, and
    * that it lacks.
    */
-  #dropSuperseded({ trail: { rules } }: MergePath, taking: readonly Side[], isSifted: boolean): readonly Side[] {
-    const sides = withoutSuperseded(taking);
+  #dropSuperseded(path: MergePath, taking: readonly Side[], isSifted: boolean): readonly Side[] {
+    const { rules } = path.trail;
+    const sides = withoutRepeatedInsertions(path, withoutSuperseded(taking));
     return rules.maySum && sides.length > 1 && !isSifted ? withCarriedSums(sides, rules.rule) : sides;
   }
 

@@ -68,6 +68,8 @@ const MOVES = "+m";
  * `isExact` says whether the document was revived.
  */
 const LINEAGE = "+b";
+/** So are the record's inserters (inserters.ts), in the field `gone`. They come first, so that they can be read alone. */
+const INSERTERS = "+g";
 
 /**
  * Names the client that made a range of a record's entries: those whose timestamps are later than the previous span's
@@ -91,11 +93,12 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  const { lineage } = root;
+  const { lineage, inserters: gone = [] } = root;
   if (lineage !== undefined) {
     const provenance = { ...madeUp([]), since: lineage.births, isExact: lineage.isRevived };
     found.unshift({ tokens: [ORDER, LINEAGE], provenance });
   }
+  if (gone.length > 0) found.unshift({ tokens: [ORDER, INSERTERS], provenance: { ...madeUp([]), gone } });
   // A record that has a reordered list gets an annex even if there is nothing to put into it. Where a merge cannot
   // otherwise choose between two orders of a list, it prefers that of a version which has reordered the list
   // (`moversFirst` in read/orders.ts). It does so only for records with an annex, which releases before 0.4 never
@@ -148,6 +151,21 @@ export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSp
   }
 }
 
+/** Decodes the inserters from a record's annex. The result is empty if the annex is missing or damaged. */
+export function insertersIn(annex: Uint8Array, version: MergeVersion, text: TextCodec): readonly number[] {
+  if (annex.length === 0) return [];
+  try {
+    const reader = readerOf(annex, text);
+    readSpans(reader);
+    const [first, second] = reader.remaining > 0 ? readTokens(reader) : [];
+    if (first !== ORDER || second !== INSERTERS) return [];
+    return readProvenance(reader, new Decoder(reader, version, NO_RECEIPTS, 0)).gone;
+  } catch (error) {
+    if (error instanceof MalformedError) return [];
+    throw error;
+  }
+}
+
 /**
  * Decodes the provenances in a change record's annex, and attaches each to its entry in the record's tree, `root`.
  *
@@ -160,7 +178,7 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
   const decoder = new Decoder(reader, version, NO_RECEIPTS, 0);
   let node: ChangeNode | undefined;
   while (reader.remaining > 0) {
-    const tokens = Array.from({ length: reader.count() }, () => reader.string());
+    const tokens = readTokens(reader);
     if (tokens.at(-1) === MOVES) tokens.pop();
     const extended = tokens[0] === REVISION_2 ? withAdditions : tokens[0] === NOTES ? withNotes : undefined;
     if (extended === undefined)
@@ -182,6 +200,10 @@ function readerOf(annex: Uint8Array, text: TextCodec): Reader {
   const end = annex.length - TAIL_BYTES;
   check(u32At(annex, end) === checksumOf(annex, end, 0));
   return new Reader(text, annex, HEAD_BYTES, end);
+}
+
+function readTokens(reader: Reader): string[] {
+  return Array.from({ length: reader.count() }, () => reader.string());
 }
 
 function hasMove(node: ChangeNode): boolean {

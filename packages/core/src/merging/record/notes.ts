@@ -28,7 +28,12 @@ const INSERTED = 2 ** 27;
 
 /** The number by which all attempts of one write note their computations. It fits a varint of 4 bytes. */
 export function computationName(writeId: Uint8Array | undefined): number {
-  return writeId === undefined ? UNNAMED : Math.max(UNNAMED + 1, u32At(writeId, 0) >>> 5);
+  return writeId === undefined ? UNNAMED : nameOfTag(u32At(writeId, 0));
+}
+
+/** The {@link computationName name} of the write whose first inserted item has this tag. */
+export function nameOfTag(tag: number): number {
+  return Math.max(UNNAMED + 1, tag >>> 5);
 }
 
 /** The entry's note, or 0 if it has none. */
@@ -38,8 +43,8 @@ export function noteOf(entry: PathEntry): number {
 }
 
 /** The entry of an inserted element with an id, so that {@link writeNameOf} gives the name of its write. */
-export function withWriteName(entry: PathEntry, writeId: Uint8Array): PathEntry {
-  return numberIn(entry) === 0 ? withNote(entry, INSERTED + computationName(writeId)) : entry;
+export function withWriteName(entry: PathEntry, name: number): PathEntry {
+  return numberIn(entry) === 0 ? withNote(entry, INSERTED + name) : entry;
 }
 
 /** The {@link computationName name} of the write that has computed or inserted the entry's value, or 0 if it is not known. */

@@ -47,6 +47,8 @@ export interface ChangeNode {
   question?: CarriedConflict;
   /** Only on the root: the version's lineage, if the annex states it. Read it with `lineageIn` (lineage.ts). */
   lineage?: Lineage | undefined;
+  /** Only on the root of a record that is being made: the writes that its annex is to name (inserters.ts). */
+  inserters?: readonly number[] | undefined;
 }
 
 /** Which document a version belongs to, among those that have had its key (lineage.ts). */

@@ -13,10 +13,11 @@
  *     Bob   x y       Bob   x z
  *           x y             x y x z
  */
-import { PLACED } from "../record/notes.js";
+import { isRestored } from "../record/inserters.js";
+import { nameOfTag, PLACED } from "../record/notes.js";
 import { coversAll, hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
-import type { Item, VersionSequence } from "./sequence.js";
+import { inserterOf, insertionOf, keysOfItems, type Item, type VersionSequence } from "./sequence.js";
 import { knows, type Slot } from "./slots.js";
 
 type Versions = readonly VersionSequence[];
@@ -26,6 +27,7 @@ type Versions = readonly VersionSequence[];
  * lines up one item across the versions.
  */
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
+  dropRepeatedInsertions(slots, versions);
   const named = slots.filter(
     (slot) => !slot.isDisputed && slot.item !== undefined && (slot.item.name !== 0 || slot.item.source > PLACED),
   );
@@ -47,6 +49,28 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
     const others = other && (between ??= othersBetween(slots))(other, slot);
     const kept = other && others ? join(other, slot, placeOfBoth(other, slot, others, versions)) : slot;
     first.set(name, [...equal.filter((each) => each !== other), kept]);
+  }
+}
+
+/**
+ * Drops each untouched element with an id that a version lacks although it has applied the element's write. That version
+ * has removed or changed what its own attempt inserted, perhaps while the list still had unique ids (record/inserters.ts).
+ */
+function dropRepeatedInsertions(slots: readonly Slot[], versions: Versions): void {
+  const applied = versions.map(({ inserters = [] }) => new Set(inserters.map(nameOfTag)));
+  if (applied.every(({ size }) => size === 0)) return;
+  const untouched = versions.map(({ items }) => Map.groupBy(items, inserterOf));
+  const contentsOf = (at: number, name: number): Set<string> => new Set(keysOfItems(untouched[at]?.get(name) ?? []));
+  for (const slot of slots.filter(isInsertion)) {
+    const item = slot.item as Item;
+    const name = inserterOf(item);
+    const hasRemoved = (at: number): boolean => {
+      if (slot.items[at] !== undefined || applied[at]?.has(name) !== true) return false;
+      // A schema may have added defaults to one copy, which is no recorded change. The copies must not drop each other then.
+      const left = contentsOf(at, name);
+      return !left.has(item.key) && left.isSubsetOf(contentsOf(slot.items.findIndex(Boolean), name));
+    };
+    if (versions.keys().some(hasRemoved) && !isRestored(insertionOf(item))) clear(slot);
   }
 }
 

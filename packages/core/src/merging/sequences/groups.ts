@@ -10,10 +10,12 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import { carriedBy, carriesAny } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { isDerivation } from "../record/derivations.js";
+import { insertersOf } from "../record/inserters.js";
 import { coversAll } from "../record/marks.js";
 import { itemCount, type Provenance } from "../record/provenance.js";
 import { boundOf, leafOf } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
+import type { MergeVersion } from "../types.js";
 import { isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
 import { isKeyedRule, type PathRule, type RulesAt } from "../values/rules.js";
 import { isDated, withOneStart } from "./aligning.js";
@@ -112,14 +114,17 @@ function ofVersion(sequence: Sequence, { at, version: { clock } }: Sided): Versi
  * one side for each conflicting value. Each such value takes its disputed items from one original side, and inherits
  * that side's entry in the change record. Undefined if the group cannot be merged by items.
  */
-export function mergedSides<S extends Sided>(
+export function mergedSides<S extends Sided & { readonly version: MergeVersion }>(
   group: SequenceGroup<S>,
-  { rules }: Trail,
+  { rules, hashing }: Trail,
 ): (S & { readonly group: readonly S[] })[] | undefined {
   const sides = [...group.keys()];
   const kind = typeof sides[0]?.at.value === "string" ? "text" : "list";
   const isCounting = rules.has("sum") ? (element: Json) => hasCounter(element, rules.below("*")) : undefined;
-  return mergeSequences([...group.values()], kind, isCounting)?.map((variant) => {
+  const versions = Array.from(group, ([{ version }, sequence]) =>
+    kind === "list" ? { ...sequence, inserters: insertersOf(version, hashing.text) } : sequence,
+  );
+  return mergeSequences(versions, kind, isCounting)?.map((variant) => {
     const holder = sides[variant.holder] as S;
     const { node, entry, marks, stamp, above } = holder.at;
     const own = node?.children === undefined ? entry : boundOf(marks, marks, stamp);

@@ -15,13 +15,22 @@ import { birthOf, bornAt } from "../record/births.js";
 import { carriesAny, marksOfChanges } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { NO_MARKS, sameMarks, unionOf, type Marks } from "../record/marks.js";
-import { writeNameOf } from "../record/notes.js";
+import { withWriteName, writeNameOf } from "../record/notes.js";
 import { originOf } from "../record/provenance.js";
 import { boundOf, leafOf, type ChangeNode, type PathEntry } from "../record/record.js";
 import { ORDER, type Trail } from "../record/trail.js";
 import { isJsonList } from "../values/json.js";
 import { isKeyed, partsIn, stepTo, takeApart, type Shape } from "../values/shapes.js";
-import { contentsOf, firstSequence, insertionOf, isMoved, itemOf, marksOf, sequenceOf } from "./sequence.js";
+import {
+  contentsOf,
+  firstSequence,
+  inserterOf,
+  insertionOf,
+  isMoved,
+  itemOf,
+  marksOf,
+  sequenceOf,
+} from "./sequence.js";
 import type { Item, Sequence } from "./sequence.js";
 
 /**
@@ -54,7 +63,7 @@ function shapeOf({ rules }: Trail, { value, node }: Cursor): Shape | undefined {
  * counts as having seen the element. A version that lacks the element then counts as having removed it, which may cause
  * a needless conflict. But the element never counts as a new insertion, which could put it into the merged list twice.
  */
-function insertionIn(entry: PathEntry): Marks {
+export function insertionIn(entry: PathEntry): Marks {
   return entry.isExact && entry.earlier[0]?.kept.kind === "absent" ? entry.marks : (birthOf(entry) ?? NO_MARKS);
 }
 
@@ -78,7 +87,9 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
     const marks = marksOf(item, sequence);
     const birth = insertionOf(item);
     const earlier = bornAt(birth.length > 0 ? birth : undefined);
-    children.set(trail.below(stepTo(shape, key, element)).token, leafOf({ ...changedBy(marks), earlier }));
+    const changed = { ...changedBy(marks), earlier };
+    const name = inserterOf(item);
+    children.set(trail.below(stepTo(shape, key, element)).token, leafOf(name ? withWriteName(changed, name) : changed));
   }
   const reordered = reorderingOf(sequence);
   if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));

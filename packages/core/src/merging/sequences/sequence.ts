@@ -5,8 +5,9 @@
 import { formatDot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { canonicalJson, isJsonList, type Json } from "../values/json.js";
-import { NO_MARKS, type Marks } from "../record/marks.js";
-import { itemCount, originOf, runsOf, type Origin, type Provenance } from "../record/provenance.js";
+import { NO_MARKS, sameMarks, type Marks } from "../record/marks.js";
+import { nameOfTag, UNNAMED } from "../record/notes.js";
+import { itemCount, originOf, runsOf, tagOf, type Origin, type Provenance } from "../record/provenance.js";
 import { isKeyedRule, type PathRule } from "../values/rules.js";
 
 export type SequenceKind = "list" | "text";
@@ -37,6 +38,8 @@ export interface VersionSequence extends Sequence {
    * of the other conflicting values, so their absence here does not mean that they were removed.
    */
   readonly isCarried: boolean;
+  /** The last writes that have inserted an element with an id into this version's document (record/inserters.ts). */
+  readonly inserters?: readonly number[];
 }
 
 /** The extra item that marks the end of every sequence. No real line or element has this key. */
@@ -90,6 +93,13 @@ export function idOf({ born, index }: Item): string {
  */
 export function insertionOf({ firstBorn, born }: Item): Marks {
   return firstBorn ?? born;
+}
+
+/** The name (record/notes.ts) of the write that inserted the item, if no other has changed it. Else 0. */
+export function inserterOf(item: Item): number {
+  if (item.changed.length > 0 && !sameMarks(item.changed, insertionOf(item))) return 0;
+  if (item.computedBy > UNNAMED) return item.computedBy;
+  return item.name === 0 ? 0 : nameOfTag(tagOf(item));
 }
 
 /** The write that last set the item's content. Moving the item does not count as a change. */

@@ -9,6 +9,7 @@
  *     /log    "done" is an addition
  *     /left   a computation, if the write is an update
  */
+import { u32At } from "../../base/bytes.js";
 import { isBirth } from "../record/births.js";
 import type { Cursor } from "../record/cursor.js";
 import { ARRIVED, computationName, PLACED, withNote, withWriteName } from "../record/notes.js";
@@ -25,7 +26,7 @@ import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, sameJs
 import type { Json } from "../values/json.js";
 import type { PathStep } from "../values/paths.js";
 import { asksAbout, isWholeRule, type RulesAt } from "../values/rules.js";
-import { isKeyed, stepTo, takeApart, type Parts } from "../values/shapes.js";
+import { identityIn, isKeyed, possibleShapes, stepTo, takeApart, type Parts } from "../values/shapes.js";
 import { withCounters, withLists } from "./creations.js";
 
 /** A path that a write has given a new entry, with its values before and after the write. */
@@ -47,6 +48,8 @@ export function noteChanges(root: ChangeNode, changes: readonly Change[], option
     const node = change.next === undefined ? undefined : nodeAt(change.trail);
     if (node?.entry !== undefined) notes.add(node, change);
   }
+  const { writeId = options.receipt } = options;
+  if (notes.hasInsertedId && writeId !== undefined) root.inserters = [u32At(writeId, 0)];
 }
 
 /**
@@ -76,6 +79,8 @@ export function computationOf(old: Json | undefined, next: Json, rules: RulesAt,
 }
 
 class Notes {
+  /** Whether the write has inserted an element with an id. */
+  hasInsertedId = false;
   /**
    * The elements that the write has taken out of a list, by their ids or contents. Each has a function that returns its
    * `source`, the number by which a merge recognizes the element wherever concurrent writers have put it.
@@ -129,7 +134,9 @@ class Notes {
     const { writeId = this.options.receipt } = this.options;
     const entry = node.entry as PathEntry;
     const isInsertion = typeof step === "object" && step.by !== undefined && entry.earlier[0]?.kept.kind === "absent";
-    if (isInsertion && writeId !== undefined) node.entry = withWriteName(entry, writeId);
+    if (!isInsertion || writeId === undefined) return;
+    node.entry = withWriteName(entry, computationName(writeId));
+    this.hasInsertedId = true;
   }
 
   /** Notes the additions and arrivals in a value that the write has created. `creation` is the entry that says so. */
@@ -173,6 +180,8 @@ class Notes {
     const [before, after] = differing(isJsonList(old) ? old : [], next);
     const isWritten = (run: Run): boolean =>
       run.disputed.length === 0 && run.gap !== OWN && (isInserted(run) || run.changed === OWN);
+    this.hasInsertedId ||=
+      isJsonList(old) && provenance.runs.some(isInserted) && after.some((each) => hasId(each, trail));
     const derived = this.#derivedIn(trail);
     const isPlain = after.length === 0 || (before.length === 0 && derived === undefined && this.#departed().size === 0);
     // An inserted element is not new if the write has removed an equal one, for example by sorting the list.
@@ -241,6 +250,10 @@ class Notes {
     }
     return all;
   }
+}
+
+function hasId(element: Json, { rules }: Trail): boolean {
+  return possibleShapes([[]], rules.rule).some((shape) => isKeyed(shape) && identityIn(element, shape) !== undefined);
 }
 
 /** The `source` of an element that leaves the list at `trail`, in which `identity` tells it from the others. */

@@ -16,6 +16,7 @@ import { Cursor } from "../record/cursor.js";
 import { fitted } from "../record/fitting.js";
 import { forgetValues } from "../record/earlier-values.js";
 import { addIdleCounters } from "../record/idle-counters.js";
+import { joinedInserters } from "../record/inserters.js";
 import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "../record/marks.js";
 import { withoutNameless } from "../record/nameless.js";
 import { boundOf, creationOf, leafOf } from "../record/record.js";
@@ -115,6 +116,7 @@ export function encodedRecord(
     beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
   stateLineage(root, lineage);
+  root.inserters = joinedInserters(versions, root.inserters, text);
   const undecoded = versions.length === 1 && inherited.has("names") ? "names" : "nothing";
   return withFront(
     root,
