@@ -149,3 +149,12 @@ describe("I2713: what one side has done to a resent line holds", () => {
     expect(namesOf(meet(a, b))).toContain("x1");
   });
 });
+
+it("I2714: a save with an old base is no copy of a list that has repeated an id since", () => {
+  const [site] = sites({ lines: ["a1", "b1"].map(lineOf) });
+  const how = { read: site.read(), base: site.value, isForgotten: true };
+  add(add(site, "c1"), "b2").update(({ lines }) => (lines[0].name = "a2"), "put");
+  site.edit("put", { lines: ["a3", "b1"].map(lineOf) }, how);
+  const rest = ["b1", "c1", "b2"];
+  expect(site.questions).toEqual({ "/lines": ["a2", "a3"].map((name) => [name, ...rest].map(lineOf)) });
+});

@@ -21,7 +21,8 @@ import { canonicalJson } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
 import { identityIn, possibleShapes } from "../values/shapes.js";
 import { reorderingOf } from "./keyed-lists.js";
-import { insertionOf, itemOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
+import { insertionOf, isRevived, itemOf, marksOf } from "./sequence.js";
+import type { Item, Sequence, VersionSequence } from "./sequence.js";
 import { knows } from "./slots.js";
 
 /**
@@ -85,9 +86,12 @@ export function isDated({ revision, items }: Sequence): boolean {
  * This finds each element's copies in all versions, mainly by their id and by the write that inserted them. So each
  * version must record those writes (see {@link isDated}). It then numbers the elements from 0, and uses that number as
  * the element's identity in every version. The returned versions thus seem to have started from one common list, and
- * can be merged item by item.
+ * can be merged item by item. Undefined if two elements may be one, but nothing proves it.
  */
-export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
+export function withOneStart(
+  versions: readonly VersionSequence[],
+  rule: PathRule | undefined,
+): VersionSequence[] | undefined {
   const shapes = possibleShapes([[]], rule);
   const labelOf = ({ key, value }: Item): string => {
     const id = shapes.map((shape) => identityIn(value, shape)).find((each) => each !== undefined);
@@ -122,14 +126,36 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
       const past = { firstBorn: insertionOf(item), changed: marksOf(item, version), disputed: item.disputed };
       const { source, computedBy } = item;
       // The merged list may be stored before another attempt of the item's write arrives, so the item keeps its tag.
-      const name = hasOwnTag(item) && item.name !== 0 ? (tagOf(item) - element.index) >>> 0 : 0;
+      const isNamed = hasOwnTag(item) && item.name !== 0 && !isRevived(item);
+      const name = isNamed ? (tagOf(item) - element.index) >>> 0 : 0;
       return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past, name, source, computedBy });
     });
   });
+  if (mayHaveUnmatched(versions, [...byLabel.values()])) return undefined;
   return versions.map((version, at) => {
     const items = [...(lists[at] as Item[]), itemOf(version.items.at(-1) as Item, originOf(NO_MARKS, count))];
     return { ...version, since: OWN, isExact: true, reordered: reorderingOf(version), gone: [], items };
   });
+}
+
+/**
+ * Whether two versions without a common past each have an element with some id that the other lacks, so that the two may
+ * be one. A save whose read is forgotten may be stored as an edit of the `base` that it has sent (write/edit-of-base.ts).
+ * Its record then does not tell which writes have inserted the elements that it shares with the others (I2714).
+ */
+function mayHaveUnmatched(versions: readonly VersionSequence[], byLabel: readonly (readonly Element[])[]): boolean {
+  const has = ({ members }: Element, version: VersionSequence): boolean =>
+    members.some((each) => each.version === version);
+  const hasMore = (elements: readonly Element[], one: VersionSequence, other: VersionSequence): boolean =>
+    elements.some((element) => has(element, one) && !has(element, other));
+  const undated = versions.filter(({ items }) => items.slice(0, -1).some((item) => insertionOf(item).length === 0));
+  return undated.some((one) =>
+    versions.some(
+      (other) =>
+        one.clock.intersection(other.clock).isEmpty &&
+        byLabel.some((elements) => hasMore(elements, one, other) && hasMore(elements, other, one)),
+    ),
+  );
 }
 
 /**

@@ -12,7 +12,7 @@
  * - If it writes both Ada's and Bob's line, the conflict ends.
  */
 import { NO_MARKS, OWN } from "../record/marks.js";
-import { originOf, type Provenance } from "../record/provenance.js";
+import { originOf, tagOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
 import { countsOf, hasChangesOfRival, hasEveryChange } from "../values/containment.js";
 import type { Json } from "../values/json.js";
@@ -180,8 +180,10 @@ class DisputedEdit {
       if (isShared(item)) return { ...item, changed: OWN, disputed: NO_MARKS };
       // The write resolves the dispute by keeping an item that some rival lacks. The item gets a new identity, as if
       // this write had inserted it. Under its old identity, a later merge with a version that has removed it would find
-      // the same conflict again.
-      return itemOf(item, { ...originOf(OWN, index++), gap: OWN });
+      // the same conflict again. An element keeps its tag, by which a concurrent edit still finds it (revivals.ts).
+      const origin = { ...originOf(OWN, index++), gap: OWN };
+      if (this.write.kind === "text") return itemOf(item, origin);
+      return itemOf(item, { ...origin, name: (tagOf(item) - origin.index) >>> 0, changed: OWN });
     });
     return provenanceOf({ ...this.#edit, items });
   }

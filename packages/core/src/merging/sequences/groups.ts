@@ -85,8 +85,8 @@ function withDatedInOne<S extends Sided>(
   });
   const sequences = members.map(({ sequence }) => sequence);
   if (members.length === dated[0]?.size || lacksRestoredItem(sequences)) return groups;
-  const aligned = withOneStart(sequences, trail.rules.rule).map((each, at) => [members[at]?.side as S, each] as const);
-  return [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
+  const aligned = withOneStart(sequences, trail.rules.rule)?.map((each, at) => [members[at]?.side as S, each] as const);
+  return aligned === undefined ? groups : [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
 }
 
 /**

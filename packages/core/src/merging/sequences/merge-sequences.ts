@@ -15,6 +15,7 @@ import { GONE_MAX } from "../record/provenance.js";
 import type { Json } from "../values/json.js";
 import { rivalOrders } from "./dropped-moves.js";
 import { dropEqualRuns, dropRepeatedWrites, isInsertion } from "./duplicates.js";
+import { withRevivalsJoined } from "./revivals.js";
 import { keysOfItems, lineEndOf, marksOf, undisputed, valueOf } from "./sequence.js";
 import type { Item, Sequence, SequenceKind, VersionSequence } from "./sequence.js";
 import { sinceOf, slotsOf, type Slot } from "./slots.js";
@@ -51,16 +52,17 @@ type Part = Item | Alternative[];
 
 /**
  * Merges the versions of a list or a text item by item. Returns one result if the merge is clean, and otherwise one for
- * each conflicting value. `versions` must be sorted from the oldest change to the newest, and the results are too.
+ * each conflicting value. The versions must be sorted from the oldest change to the newest, and the results are too.
  *
  * Returns undefined if the versions' records contradict each other, or if the result would miss a change, because
  * two writers have computed the same element from one old one. `hasCounter` finds such elements if they have no notes.
  */
 export function mergeSequences(
-  versions: readonly VersionSequence[],
+  given: readonly VersionSequence[],
   kind: SequenceKind,
   hasCounter?: (element: Json) => boolean,
 ): Variant[] | undefined {
+  const versions = kind === "list" ? withRevivalsJoined(given) : given;
   const slots = slotsOf(versions);
   const revision = versions.some((each) => each.revision === 2) ? 2 : 1;
   if (slots === undefined || (revision === 2 && slots.some((slot) => missesChange(slot, hasCounter)))) return undefined;

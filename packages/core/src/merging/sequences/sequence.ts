@@ -95,9 +95,14 @@ export function insertionOf({ firstBorn, born }: Item): Marks {
   return firstBorn ?? born;
 }
 
+/** Whether the item's last change is a resolution that has kept it against a removal (revivals.ts). */
+export function isRevived({ born, changed }: Item): boolean {
+  return born.length > 0 && sameMarks(born, changed);
+}
+
 /** The name (record/notes.ts) of the write that inserted the item, if no other has changed it. Else 0. */
 export function inserterOf(item: Item): number {
-  if (item.changed.length > 0 && !sameMarks(item.changed, insertionOf(item))) return 0;
+  if (isRevived(item) || (item.changed.length > 0 && !sameMarks(item.changed, insertionOf(item)))) return 0;
   if (item.computedBy > UNNAMED) return item.computedBy;
   return item.name === 0 ? 0 : nameOfTag(tagOf(item));
 }
