@@ -95,6 +95,18 @@ describe("a forgotten save whose list equals that of a concurrent write is a con
     expect(Object.keys(site.questions)).toEqual(["/options"]);
   });
 
+  it("two votes, if the equal list is the merge of two other versions", () => {
+    const votesOf = (pizza: number, salad: number): { options: object[] } => ({
+      options: [...pollOf(pizza).options, { label: "salad", votes: salad }],
+    });
+    const [a, b] = sites(votesOf(0, 0), RULES);
+    const read = a.read();
+    meet(a.save(votesOf(1, 0)), b.save(votesOf(0, 1)));
+    forget(a, read, votesOf(1, 1));
+    expect(a.questions).toEqual({ "/options": [votesOf(1, 1).options, votesOf(1, 1).options] });
+    expect(Object.keys(a.save({ note: "b" }).questions)).toEqual(["/options"]);
+  });
+
   it("two additions to a nested list, of which one arrives later", () => {
     const tableOf = (...bill: string[]): object => ({ tables: [{ id: 1, bill }] });
     const [a, b] = sites(tableOf("tea"));

@@ -414,6 +414,10 @@ export class Walk {
     const { ancestors, mergeText } = this.options;
     const [{ at, group }] = left as [Side];
     if (left.length === 1) return this.#made(at.value, sides, { provenance: at.entry.provenance });
+    // The merge of some lists may equal another list, and still stand for other changes.
+    const equal =
+      left !== sides && left.every((side) => sameJson(side.at.value, at.value)) ? byChanges(path, left) : [];
+    if (equal.length > 1) return this.#ask(path, left, "conflict", sides, equal);
     if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (path.way?.shape === "[]") {
