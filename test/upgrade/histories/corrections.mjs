@@ -29,8 +29,14 @@ export const corrections = [
   ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
     release,
     what: "A document that was created after a delete was merged with a concurrent change of the deleted one.",
-    applies: ({ story }, then, now) =>
-      story.some((step) => step.endsWith(": delete")) && hasNewWholeConflict(then, now),
+    applies: ({ story }, then, now) => hasOneSidedDelete(story) && hasNewWholeConflict(then, now),
+  })),
+  ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
+    release,
+    what:
+      "Both sides have created the document again, one by a put without a context. Its record equals that of a put " +
+      "over the old document, so the conflict between the same two values is now one of whole documents.",
+    applies: ({ bucket, key }, then, now) => bucket === "sum" && key === "k2" && hasNewWholeConflict(then, now),
   })),
 ];
 
@@ -45,6 +51,11 @@ export function takeOutRacedDelete({ story }, { document }) {
   first.candidates.shift();
   if (first.candidates.length === 1) document.questions.shift();
   return true;
+}
+
+/** Whether one side has deleted the document, and the other has not. */
+function hasOneSidedDelete(story) {
+  return story.includes("left: delete") !== story.includes("right: delete");
 }
 
 /** Whether the merge now has a conflict between whole documents, and had none. */
