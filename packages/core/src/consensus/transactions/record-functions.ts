@@ -24,8 +24,8 @@ const SHOWN: RegisterStep = { kind: "shown" };
 const UNFINISHED = Uint8Array.of(0);
 
 /**
- * Reads the register that holds a transaction's outcome. A plain read fails if a clock may be wrong and it is therefore
- * unclear whether the register has expired. This function then treats the register as present.
+ * Reads the register that holds a transaction's outcome, or a key for a subscription. A plain read fails if a clock may
+ * be wrong and it is therefore unclear whether the register has expired. This function then treats it as present.
  */
 export const SHOW: RegisterFunction<undefined> = {
   ...READ,

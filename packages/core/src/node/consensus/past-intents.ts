@@ -4,6 +4,8 @@
  */
 import { fail, ok, type Failure } from "../../base/failure.js";
 import type { Answer, Seen } from "../../consensus/operation.js";
+import { NO_REGISTER } from "../../consensus/register.js";
+import { SHOW } from "../../consensus/transactions/record-functions.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { PendingOperation } from "./pending-operation.js";
@@ -29,6 +31,20 @@ export function readCommitted(registers: Registers, request: Request, reply: Rep
   registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
     if (!outcome.ok || outcome.value.content.intent === undefined) return reply(outcome);
     registers.intents.view(key.id, outcome.value, deadlineAtMs, reply);
+  });
+}
+
+/**
+ * Like {@link readCommitted}, but a value that may have expired, by a clock that may be wrong, counts as present. Other
+ * reads of such a value fail with `clock-skew`.
+ */
+export function readLastWritten(registers: Registers, { key, deadlineAtMs }: Request, reply: Reply<Seen>): void {
+  registers.run(key.id, { function: SHOW, argument: undefined }, deadlineAtMs, (outcome) => {
+    if (!outcome.ok) return reply(outcome);
+    if (outcome.value.kind === "refused") return reply({ ok: false, failure: outcome.value.failure });
+    const { seen = NO_REGISTER } = outcome.value;
+    if (seen.content.intent === undefined) reply(ok(seen));
+    else registers.intents.view(key.id, seen, deadlineAtMs, reply);
   });
 }
 

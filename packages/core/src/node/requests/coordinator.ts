@@ -117,6 +117,11 @@ export class Coordinator {
     this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(request, command));
   }
 
+  /** Reads a strongly consistent key as its last write has left it, even if its expiry is in doubt. */
+  getLastWritten(request: Request, done: Reply<Got>): void {
+    this.#registers.getLastWritten(request, done);
+  }
+
   /**
    * Reads all versions of an eventually consistent key: from a quorum if one responds, and otherwise from a single
    * replica. It implements `Functions.readVersions`.

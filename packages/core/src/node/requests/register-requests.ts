@@ -20,7 +20,7 @@ import { purgeScopeOf } from "../../versions/operation.js";
 import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
 import type { Reply, BucketConfig } from "../api/api.js";
 import type { Request } from "../api/request.js";
-import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
+import { callsOf, readCommitted, readLastWritten, runPastIntents, type Done } from "../consensus/past-intents.js";
 import { agreedExpiry } from "../plans/clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { KeyLines } from "../updates/key-lines.js";
@@ -60,8 +60,13 @@ export class RegisterRequests {
     return { ...this.got(majorityFor(request), shown), needed: 1, received: 1 };
   }
 
-  #read(request: Request, reply: Reply<Got>): void {
-    readCommitted(this.node.registers, request, (outcome) =>
+  /** Reads a key whose expiry is in doubt as its last write has left it. */
+  getLastWritten(request: Request, reply: Reply<Got>): void {
+    this.#read(request, reply, readLastWritten);
+  }
+
+  #read(request: Request, reply: Reply<Got>, read = readCommitted): void {
+    read(this.node.registers, request, (outcome) =>
       reply(outcome.ok ? ok(this.got(majorityFor(request), outcome.value)) : outcome),
     );
   }

@@ -29,7 +29,7 @@ export interface ChangeReaderOptions extends MemberFeedsOptions {
   readonly states: States;
   readonly feedNumbers: FeedNumbers;
   readonly majorities: Majorities;
-  readonly keyReader: Pick<KeyReader, "readRegister">;
+  readonly keyReader: Pick<KeyReader, "readRegister" | "readRegisterInDoubt">;
   readonly coordinator: Pick<Coordinator, "show">;
 }
 
@@ -212,9 +212,11 @@ export class ChangeReader {
       copies.filter((each) => each.digest === digest).length >= majority(owners.length);
     const named = this.#namedPlaces(listed).map(([, copy]) => copy);
     const notices = named.map((copy) => ({ version: copy.version, isDeleted: !copy.hasValue && isOnMajority(copy) }));
-    const read = yield* waitFor<Outcome<RegisterRead>>("a register", (done) =>
+    let read = yield* waitFor<Outcome<RegisterRead>>("a register", (done) =>
       keyReader.readRegister(key.id, notices, done),
     );
+    if (!read.ok && read.failure.code === "clock-skew")
+      read = yield* waitFor<Outcome<RegisterRead>>("a register", (done) => keyReader.readRegisterInDoubt(key.id, done));
     const got = read.ok ? read.value.got : undefined;
     if (!read.ok || got === undefined) return this.#retry(waiting, read.ok ? "it cannot be read" : read.failure.detail);
     this.#readAgainUnless(listed, (member) => places.has(member));

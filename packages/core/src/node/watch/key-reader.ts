@@ -36,7 +36,7 @@ export interface KeyReaderOptions {
   readonly deleted: Pick<DeletedBuckets, "copyLeft">;
   readonly registers: Pick<Registers, "run" | "versions">;
   readonly intake: Pick<Intake, "request">;
-  readonly coordinator: Pick<Coordinator, "get" | "readState" | "show">;
+  readonly coordinator: Pick<Coordinator, "get" | "getLastWritten" | "readState" | "show">;
   readonly replicaService: Pick<ReplicaService, "handle">;
 }
 
@@ -159,6 +159,21 @@ export class KeyReader {
         if (round.value.kind === "refused") return done(fail(round.value.failure.code, round.value.failure.detail));
         this.readRegister(id, [], done);
       });
+    });
+  }
+
+  /**
+   * Reads a register for which {@link readRegister} has failed because a wrong clock may have made it expire. That doubt
+   * can last for a day. The result is the last write, and an expiry is a later change of its own (I2730).
+   */
+  readRegisterInDoubt(id: Uint8Array, done: Reply<KeyRead>): void {
+    const { coordinator, registers } = this.options;
+    const request = this.#request(id);
+    coordinator.getLastWritten(request, (outcome) => {
+      request.leave();
+      if (!outcome.ok) return done(outcome);
+      const got = outcome.value;
+      done(ok({ got, version: got.version === undefined ? undefined : registers.versions.parse(got.version) }));
     });
   }
 

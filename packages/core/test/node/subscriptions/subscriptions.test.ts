@@ -115,6 +115,24 @@ test("a transaction that only reads a key, or is refused, delivers nothing", () 
   expect(worker.drain()).toEqual(["other=2"]);
 });
 
+test("I2730: a write is delivered even if a leap of the clocks leaves its expiry in doubt", () => {
+  const { cluster, put } = clusterWith({ consistency: "consistent" });
+  const worker = new Worker(cluster).open();
+  put("lease", "1", { ttlSeconds: 3_600 });
+  for (const member of cluster.members.values()) member.skewMs = 10 * 3_600_000;
+  cluster.timeline.run(3_000);
+  expect(cluster.get("n1", "lease", { id: cluster.node("n1").keyOf("b", "lease").id })).toMatchObject({
+    failure: { code: "clock-skew" },
+  });
+  expect(worker.drain()).toEqual(["lease=1"]);
+  expect(worker.status()).toMatchObject({ backlog: 0, failing: 0 });
+  for (const member of cluster.members.values()) member.skewMs = 0;
+  cluster.timeline.run(3_000);
+  put("lease", "2", { ttlSeconds: 5 });
+  cluster.timeline.run(10_000);
+  expect(worker.drain()).toEqual(["lease="]);
+});
+
 test("a subscription of a collection gets only its items, and holds no other tombstones", () => {
   const { cluster, put } = clusterWith({ ordered: true });
   const worker = new Worker(cluster).open({ key: "ada", prefix: "2026" });
