@@ -252,3 +252,14 @@ describe("an object", () => {
     expect(mergeVersions(site.state.siblings, site.rules, hashing).value).toEqual({ guest: EVE });
   });
 });
+
+it("I2704: a save that brings back an expired document is no successor of the copy that another site has kept", () => {
+  const [a, b] = sites({ ...ADA, seat: 1 });
+  const read = a.read();
+  const readAtB = b.save({ seat: 2 }).read();
+  a.state = { ...a.state, siblings: [] };
+  a.edit("put", { ...PAID, seat: 1 }, { read, isForgotten: true, node: a.node });
+  meet(a, b);
+  expect(b.edit("put", { ...ADA, seat: 3 }, { read: readAtB, node: b.node })).not.toBe("condition-failed");
+  expect(Object.keys(b.questions)).not.toContain("");
+});

@@ -267,7 +267,7 @@ class Editor {
     if (buried !== undefined) return buried;
     const parsed = { bytes: value, value: content.value };
     const isRevival = argument.action === "put" && (this.mayBeOutlived || revives(this.input, seen.context));
-    const lineage = isRevival ? revivedLineage(base?.versions ?? [], this.#options.text) : undefined;
+    const lineage = isRevival ? revivedLineage(seen.context, base?.versions ?? [], this.#options.text) : undefined;
     const made = base
       ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, parsed, lineage })
       : [{ ...this.#afterForgottenRead(written, seen.context, lineage), ...expiry }];

@@ -10,6 +10,7 @@ import { creationStamp } from "../../versions/creation-stamp.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { Recreations } from "../read/recreations.js";
 import { joinedLineage, knows, REVIVED } from "../record/lineage.js";
+import { MARKS_MAX, unionOf } from "../record/marks.js";
 import type { Lineage } from "../record/record.js";
 import type { FunctionInput } from "./versions-function.js";
 
@@ -60,10 +61,16 @@ export function revives(
   );
 }
 
-/** The lineage of a save that has edited the versions `read`, and must not merge with a document that it has not seen. */
-export function revivedLineage(read: readonly Sibling[], text: TextCodec): Lineage {
-  const own = joinedLineage(Recreations.among(read, text).current.map(({ lineage }) => lineage));
-  return own === undefined ? REVIVED : { births: own.births, isRevived: true };
+/**
+ * The lineage of a save that has edited the `versions` of its `read`, and must not merge with a document that it has not
+ * seen. If those are forgotten, the first writes that the read has seen stand for the birth. Another site may have kept
+ * the read's document alive, and the save must not seem to be its successor (I2704).
+ */
+export function revivedLineage(read: CausalContext, versions: readonly Sibling[], text: TextCodec): Lineage {
+  const own = joinedLineage(Recreations.among(versions, text).current.map(({ lineage }) => lineage));
+  const firsts = Array.from(read.vector.entries(), ([actor]) => ({ actor, n: 1 }));
+  const births = own?.births ?? unionOf(firsts.map((dot) => [dot])).slice(0, MARKS_MAX);
+  return births.length === 0 ? REVIVED : { births, isRevived: true };
 }
 
 /**
