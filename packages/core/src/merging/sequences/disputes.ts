@@ -97,9 +97,8 @@ class DisputedEdit {
    * are missing.
    */
   readonly #became: ReadonlyMap<Item | undefined, Item>;
-  /** The items that the write has inserted or replaced. */
-  readonly #written: readonly Item[];
-  readonly #writtenKeys: ReadonlySet<string>;
+  /** The items that the write has inserted or replaced, by the `place` of the dispute that they are next to. */
+  readonly #written = new Map<number, readonly Item[]>();
   /**
    * The identities (see `idOf`) of the items that were in conflict, and whose content this write has changed. A move
    * gives an item a new identity, so for a moved item both the old and the new one are here.
@@ -114,11 +113,29 @@ class DisputedEdit {
     const { items, places } = (this.#edit = afterEdit(shown.sequence, contentsOf(write.next), write.kind));
     const before = (at: number): Item | undefined => shown.sequence.items[places[at] as number];
     this.#became = new Map(items.map((item, at) => [before(at), item]));
-    this.#written = items.filter(({ key }, at) => key !== before(at)?.key);
-    this.#writtenKeys = new Set(keysOfItems(this.#written));
+    this.#groupWritten(items, before);
     const disputed = [...shown.disputes.values()].flat();
     const replaced = disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key);
     this.#replaced = new Set(replaced.flatMap((item) => [item, this.#became.get(item) as Item]).map(idOf));
+  }
+
+  /**
+   * Only what is written at a dispute can contain a rival's changes. An equal item that is added elsewhere is another
+   * one, and its writer has probably never seen the rival (I2722).
+   */
+  #groupWritten(items: readonly Item[], before: (at: number) => Item | undefined): void {
+    const agreed = this.shown.sequence.items.filter(({ disputed }) => disputed.length === 0);
+    const placesBefore = new Map<Item | undefined, number>(agreed.map((item, place) => [item, place]));
+    let [from, near] = [0, [] as Item[]];
+    for (const [at, item] of items.entries()) {
+      const old = before(at);
+      const place = placesBefore.get(old);
+      if (item.key !== old?.key) near.push(item);
+      else if (place !== undefined && idOf(item) === idOf(old)) {
+        for (; from <= place; from++) this.#written.set(from, near);
+        near = [];
+      }
+    }
   }
 
   /**
@@ -234,23 +251,25 @@ class DisputedEdit {
 
   /**
    * Whether the written value contains the changes that another conflicting value (`rival`) has in the dispute at
-   * `place`. The write must either have added the rival's items unchanged, or have edited the items that its writer was
+   * `place`. The write must either have added the rival's items there, or have edited the items that its writer was
    * shown there so that they include the rival's changes.
    */
   #hasChangesOf(rival: Disputing, place: number): boolean {
     const wanted = this.#wanted(rival, place);
     if (!this.write.mayClose || wanted.length === 0) return false;
-    const missing = wanted.filter(({ key }) => !this.#writtenKeys.has(key));
+    const near = this.#written.get(place) ?? [];
+    const writtenKeys = new Set(keysOfItems(near));
+    const missing = wanted.filter(({ key }) => !writtenKeys.has(key));
     if (missing.length === 0) return true;
     const shown = this.shown.disputes.get(place) ?? [];
     const left = this.#leftAt(place);
-    if (this.#written.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return false;
+    if (near.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return false;
     if (missing.length * this.shown.sequence.items.length > PAIRS_MAX) return false;
 
     if (this.write.kind === "text") {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
       const rivalText = textOf(missing);
-      const written = textOf([...new Set([...left, ...this.#written])]);
+      const written = textOf([...new Set([...left, ...near])]);
       // One proof that the write contains the rival's changes is `hasAll`: the written lines have every word that the
       // rival has added, and none that it has removed. It does not matter whether this write has put the words there,
       // or whether they were in the shown lines already.

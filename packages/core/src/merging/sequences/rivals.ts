@@ -8,6 +8,7 @@
 import { OWN } from "../record/marks.js";
 import { originOf } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
+import { isJsonList } from "../values/json.js";
 import { matched } from "./matching.js";
 import { contentsOf, firstSequence, idOf, itemOf, keysOfItems, sequenceOf, undisputed } from "./sequence.js";
 import type { Item, Sequence } from "./sequence.js";
@@ -47,7 +48,7 @@ function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandid
 /**
  * Drops the conflicting values of a list or a text that add nothing to the others. `shown` is the value that the writer
  * saw. For example, one rival adds the item `x` to it, another adds `y`, and a third adds both. Then only the third is
- * kept. Items that a rival lacks are treated in the same way.
+ * kept. Items that a rival lacks are treated in the same way, and so are elements that it has in another order.
  *
  * This bounds the number of values. Two concurrent writes may each store all values of a conflict again, with different
  * identities for the items. A merge cannot tell that these are the same values, and keeps both sets. So their number
@@ -58,7 +59,8 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
   const own = keysIn(shown);
   const differences = rivals.map((rival) => {
     const keys = keysIn(rival);
-    return { rival, left: [...new Set([...keys, ...own])].filter((key) => keys.has(key) !== own.has(key)) };
+    const unshared = [...keys.symmetricDifference(own)];
+    return { rival, left: isJsonList(rival.value) ? [...unshared, ...swapsIn(keys, own)] : unshared };
   });
   const kept = new Set(differences.flatMap(({ rival, left }) => (left.length === 0 ? rival : [])));
   for (;;) {
@@ -68,6 +70,16 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
     const covered = new Set(most.left);
     for (const each of differences) each.left = each.left.filter((key) => !covered.has(key));
   }
+}
+
+/** Names each pair of neighbors in `keys` that the list `own` has in the opposite order. */
+function swapsIn(keys: ReadonlySet<string>, own: ReadonlySet<string>): string[] {
+  const places = new Map(Array.from(own, (key, place) => [key, place]));
+  const shared = [...keys].filter((key) => own.has(key));
+  return shared.flatMap((key, at) => {
+    const next = shared[at + 1] ?? key;
+    return (places.get(next) as number) < (places.get(key) as number) ? `${key}\n${next}` : [];
+  });
 }
 
 /**
