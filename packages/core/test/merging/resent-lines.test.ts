@@ -104,7 +104,8 @@ describe("I2713: what one side has done to a resent line holds", () => {
     const [a, b] = sites({ lines: [lineOf("a1")] });
     const read = a.read();
     for (const site of [a, b]) send(site, read, ["a1", "x1"]);
-    const [[onA, ofA], [onB, ofB]] = [firstSides[first!]!, secondSides[second!]!];
+    const [onA, ofA] = firstSides[first!]!;
+    const [onB, ofB] = secondSides[second!]!;
     onA(a);
     onB(b);
     const expected = ["a1", ...ofA, ...ofB].sort();

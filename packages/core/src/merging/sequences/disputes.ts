@@ -126,7 +126,8 @@ class DisputedEdit {
   #groupWritten(items: readonly Item[], before: (at: number) => Item | undefined): void {
     const agreed = this.shown.sequence.items.filter(({ disputed }) => disputed.length === 0);
     const placesBefore = new Map<Item | undefined, number>(agreed.map((item, place) => [item, place]));
-    let [from, near] = [0, [] as Item[]];
+    let from = 0;
+    let near: Item[] = [];
     for (const [at, item] of items.entries()) {
       const old = before(at);
       const place = placesBefore.get(old);

@@ -11,7 +11,7 @@ export function returnFreedMemory(): void {
 }
 
 function loadTrim(): () => unknown {
-  const { emitWarning } = process;
+  const emitWarning = process.emitWarning.bind(process);
   // Node.js warns that `node:ffi` is experimental. That line is no JSON, and would break the log's format.
   process.emitWarning = () => {};
   try {
