@@ -263,3 +263,23 @@ it("I2704: a save that brings back an expired document is no successor of the co
   expect(b.edit("put", { ...ADA, seat: 3 }, { read: readAtB, node: b.node })).not.toBe("condition-failed");
   expect(Object.keys(b.questions)).not.toContain("");
 });
+
+describe("I2700: an edit of a conflicting value does not reach what was created after that conflict", () => {
+  it("in a document", () => {
+    const [a, b] = sites(ADA);
+    meet(deleted(a).replace({ who: "bob", paid: false }), b.save({ seat: 1 }));
+    b.save({ paid: true });
+    deleted(a).edit("update", EVE, { read: a.read(), initial: { paid: false }, node: a.node });
+    expect(meet(a, b).value).toEqual(EVE);
+    expect(a.questions[""]).toContainEqual({ who: "bob", paid: true });
+  });
+
+  it("in an object", () => {
+    const [a, b] = sites({ guest: ADA });
+    meet(a.save({ guest: "none" }), b.save({ guest: { ...ADA, seat: 1 } }));
+    b.save({ guest: { ...PAID, seat: 1 } });
+    a.update((value) => delete value.guest).save({ guest: EVE });
+    expect(meet(a, b).value).toEqual({ guest: EVE });
+    expect(a.questions["/guest"]).toContainEqual({ ...PAID, seat: 1 });
+  });
+});

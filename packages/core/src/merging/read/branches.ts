@@ -13,14 +13,15 @@ import { Cursor } from "../record/cursor.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { boundOf } from "../record/record.js";
 import { isJsonList, isJsonObject } from "../values/json.js";
-import { MergePath, type Side } from "./merge-path.js";
+import { isCarrier, MergePath, type Side } from "./merge-path.js";
+import type { Recreations } from "./recreations.js";
 
 /**
  * For a path with an open conflict: groups the sides by the conflicting value from which they descend, so that
  * concurrent edits of one such value can be merged. It returns only groups of at least two sides, of which one has
  * edited the value while the conflict was open.
  */
-export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][] {
+export function branchesAmong(path: MergePath, sides: readonly Side[], recreations: Recreations): Side[][] {
   const groups: { readonly origin: Marks; readonly sides: Side[] }[] = [];
   for (const side of sides.toSorted((a, b) => a.at.stamp - b.at.stamp)) {
     const { node } = side.at;
@@ -29,6 +30,8 @@ export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][]
   }
   for (const side of groups.length === 0 ? [] : sides) {
     const carried = carriedBy(side.at.node?.entry);
+    // A writer that has seen the conflicting value may have removed it, and created another one in its place.
+    if (carried === undefined && recreations.isCreatedUnseen(path, side, sides.filter(isCarrier))) continue;
     const group = groups.findLast(({ origin }) =>
       carried ? sameMarks(origin, carried.origin) : coversAll(side.version.clock, origin),
     );

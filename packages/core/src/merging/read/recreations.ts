@@ -91,6 +91,12 @@ export class Recreations {
     return outlived.length === sides.length ? [] : outlived;
   }
 
+  /** Whether the document or the object of `side` was created by a write that one of `others` has not seen. */
+  isCreatedUnseen({ way }: MergePath, side: Side, others: readonly Side[]): boolean {
+    const births = way === undefined ? this.#documentOf(side).lineage?.births : creationAt(side.at);
+    return births !== undefined && others.some(({ version: { clock } }) => !coversAny(clock, births));
+  }
+
   #documentOf({ version }: Side): Descendant {
     return this.#byVersion.get(version) as Descendant;
   }

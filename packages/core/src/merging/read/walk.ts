@@ -230,7 +230,7 @@ export class Walk {
     { path, sides, isSifted }: Contest,
     sequences: readonly SequenceGroup<Side>[],
   ): Outcome | undefined {
-    const branches = branchesAmong(path, sides);
+    const branches = branchesAmong(path, sides, this.options.recreations);
     const groups = [...sequences.map((group) => [...group.keys()]), ...branches];
     const left = isSifted ? sides : withoutReplaced(sides, groups);
     if (left.length < sides.length) return this.merge(path, left, true);
