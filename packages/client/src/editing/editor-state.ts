@@ -132,7 +132,13 @@ export type EditorEvent<T> =
    * Unsent changes were found in the offline store. A later event `moved` brings their value, and the stored state that
    * they start from.
    */
-  | { readonly kind: "restored"; readonly isRemoved: boolean; readonly sent: Sent; readonly isInDoubt: boolean }
+  | {
+      readonly kind: "restored";
+      readonly isRemoved: boolean;
+      readonly removedBy?: number | undefined;
+      readonly sent: Sent;
+      readonly isInDoubt: boolean;
+    }
   | { readonly kind: "changed"; readonly value: T | undefined; readonly isRemoved: boolean }
   | { readonly kind: "moved"; readonly base: Base; readonly value: T | undefined }
   | { readonly kind: "save-begun" | "sent-ahead"; readonly pending: Pending }
@@ -157,10 +163,10 @@ export type EditorEvent<T> =
 /**
  * The change numbers that an editor gives to unsent changes which it restores from the offline store. An editor tracks
  * what is saved by counting its calls of `set` and `remove`, but the store does not keep that count. So the restored
- * changes count as two: number 1 (`sent`) is a write that may have been sent already, and number 2 (`all`) is the rest.
- * Once `all` changes are saved, nothing restored is left to save.
+ * changes count as three: `sent` is a write that may have been sent already, `removal` a delete that waits for that
+ * write, and `all` the rest. Once `all` changes are saved, nothing restored is left to save.
  */
-export const RESTORED = { sent: 1, all: 2 };
+export const RESTORED = { sent: 1, removal: 2, all: 3 };
 
 export const NONE: Sent = { name: "none" };
 const LOADING: Footing = { name: "loading" };
@@ -254,9 +260,9 @@ function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<Edit
     case "started":
       return { footing: event.base === undefined ? LOADING : { name: "based", base: event.base } };
     case "restored": {
-      const { isRemoved, sent, isInDoubt } = event;
+      const { isRemoved, removedBy, sent, isInDoubt } = event;
       check(changes === 0, "changes are restored before the user makes any");
-      return { changes: RESTORED.all, isRemoved, write: isInDoubt ? { name: "in-doubt", sent } : sent };
+      return { changes: RESTORED.all, isRemoved, removedBy, write: isInDoubt ? { name: "in-doubt", sent } : sent };
     }
     case "changed": {
       check(life.name === "open" && footing.name !== "loading", "only an open editor that has loaded is changed");

@@ -136,6 +136,22 @@ describe.each(["request", "response"] as const)("a save whose %s is lost", (lost
     await (await open(first.crash())).list.flush();
     expect((await stored()).soup.votes).toBe(2);
   });
+
+  test("I2700: is followed by its delete after a crash, so that the next value is a new document", async () => {
+    const { other, open, stored } = await party();
+    const base = await other.get("soup");
+    const first = await open(new MemoryStore());
+    first.line[lost === "request" ? "downInWrite" : "downAfterWrite"] = "unauthorized";
+    first.vote("soup");
+    await first.list.flush().catch(() => {});
+    first.list.delete("soup");
+    first.list.set("soup", { cook: "Eve", votes: 0 });
+    await first.kept();
+    await (await open(first.crash())).list.flush();
+    const late = other.put("soup", { ...SOUP, note: "for Bob" }, { base });
+    await expect(late).rejects.toMatchObject({ code: "condition-failed" });
+    expect((await stored()).soup).toEqual({ cook: "Eve", votes: 0 });
+  });
 });
 
 test("the device has a save before the cluster does", async () => {

@@ -145,7 +145,8 @@ export class OnDevice<T> implements EditorDevice {
     const cluster = adopted.assumption === undefined ? adopted.cluster : await this.local.device.clusterFor(adopted);
     const { base, pending, isInDoubt } = adopted;
     const isRemoved = (adopted.edited ?? adopted.input) === undefined;
-    draft.apply({ kind: "restored", isRemoved, isInDoubt, sent: sentIn(adopted, isRemoved) });
+    const removedBy = adopted.isDeleting && pending !== undefined ? RESTORED.removal : undefined;
+    draft.apply({ kind: "restored", isRemoved, removedBy, isInDoubt, sent: sentIn(adopted, isRemoved) });
     for (const { read } of [base.branch, ...base.sides.map(({ branch }) => branch)])
       this.local.device.restored(read, cluster);
     // The stored state itself is not disputed, so `saveAgain` can move the changes onto it.
@@ -165,7 +166,7 @@ export class OnDevice<T> implements EditorDevice {
     const value = copyWithOrigins(state.value as T);
     const refused = this.host.refusal();
     const recordOf = async (): Promise<Awaited<Snapshot["record"]>> => ({
-      isDeleting: sentOf(state).name === "deleting",
+      isDeleting: sentOf(state).name === "deleting" || state.removedBy !== undefined,
       isInDoubt: unasked(state).name === "in-doubt",
       ...(isRemoved ? {} : await bases.kept(base, value)),
       base,

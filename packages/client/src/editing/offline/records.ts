@@ -95,8 +95,8 @@ export interface Unsent extends Owner, KeptValue {
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
     | undefined;
   /**
-   * Whether a delete of the document may have been sent. The editor that restores this entry then completes that delete
-   * before it saves any later change.
+   * Whether a delete of the document may have been sent, or is to follow the `pending` save. The editor that restores
+   * this entry then completes that delete before it saves any later change.
    */
   readonly isDeleting: boolean;
   /**
