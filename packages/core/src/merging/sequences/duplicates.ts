@@ -17,7 +17,7 @@ import { isRestored } from "../record/inserters.js";
 import { nameOfTag, PLACED } from "../record/notes.js";
 import { coversAll, hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
-import { inserterOf, insertionOf, keysOfItems, type Item, type VersionSequence } from "./sequence.js";
+import { groupedBy, inserterOf, insertionOf, keysOfItems, type Item, type VersionSequence } from "./sequence.js";
 import { knows, type Slot } from "./slots.js";
 
 type Versions = readonly VersionSequence[];
@@ -59,8 +59,8 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
 function dropRepeatedInsertions(slots: readonly Slot[], versions: Versions): void {
   const applied = versions.map(({ inserters = [] }) => new Set(inserters.map(nameOfTag)));
   if (applied.every(({ size }) => size === 0)) return;
-  const untouched = versions.map(({ items }) => Map.groupBy(items, inserterOf));
-  const contentsOf = (at: number, name: number): Set<string> => new Set(keysOfItems(untouched[at]?.get(name) ?? []));
+  const untouched = versions.map(({ items }) => groupedBy(items, inserterOf));
+  const contentsOf = (at: number, name: number): string[] => keysOfItems(untouched[at]?.get(name) ?? []);
   for (const slot of slots.filter(isInsertion)) {
     const item = slot.item as Item;
     const name = inserterOf(item);
@@ -68,9 +68,11 @@ function dropRepeatedInsertions(slots: readonly Slot[], versions: Versions): voi
       if (slot.items[at] !== undefined || applied[at]?.has(name) !== true) return false;
       // A schema may have added defaults to one copy, which is no recorded change. The copies must not drop each other then.
       const left = contentsOf(at, name);
-      return !left.has(item.key) && left.isSubsetOf(contentsOf(slot.items.findIndex(Boolean), name));
+      if (left.includes(item.key)) return false;
+      const own = new Set(contentsOf(slot.items.findIndex(Boolean), name));
+      return left.every((key) => own.has(key));
     };
-    if (versions.keys().some(hasRemoved) && !isRestored(insertionOf(item))) clear(slot);
+    if (versions.some((_, at) => hasRemoved(at)) && !isRestored(insertionOf(item))) clear(slot);
   }
 }
 

@@ -10,7 +10,7 @@
  */
 import { coversAll } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
-import { idOf, isMoved, type Item, type VersionSequence } from "./sequence.js";
+import { groupedBy, idOf, isMoved, type Item, type VersionSequence } from "./sequence.js";
 import { knows, sinceOf } from "./slots.js";
 
 interface Held {
@@ -23,7 +23,7 @@ export function withRevivalsJoined(versions: readonly VersionSequence[]): readon
     version.items.slice(0, -1).flatMap((item) => (item.changed.length > 0 ? { item, version } : [])),
   );
   const renamed = new Map<Item, Item>();
-  for (const all of Map.groupBy(changed, ({ item }) => tagOf(item)).values()) {
+  for (const all of groupedBy(changed, ({ item }) => tagOf(item)).values()) {
     // moves.ts joins the copies of a moved element. A tag that one version has twice is ambiguous.
     if (all.some(({ item }) => isMoved(item)) || new Set(all.map(({ version }) => version)).size < all.length) continue;
     // The lowest identity wins, so that every merge makes the same choice.

@@ -59,7 +59,7 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
   const own = keysIn(shown);
   const differences = rivals.map((rival) => {
     const keys = keysIn(rival);
-    const unshared = [...keys.symmetricDifference(own)];
+    const unshared = [...new Set([...keys, ...own])].filter((key) => keys.has(key) !== own.has(key));
     return { rival, left: isJsonList(rival.value) ? [...unshared, ...swapsIn(keys, own)] : unshared };
   });
   const kept = new Set(differences.flatMap(({ rival, left }) => (left.length === 0 ? rival : [])));

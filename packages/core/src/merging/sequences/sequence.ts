@@ -179,3 +179,10 @@ export function keysOfItems(items: readonly Content[]): string[] {
 export function haveSameKeys(a: readonly Content[], b: readonly Content[]): boolean {
   return a.length === b.length && a.every(({ key }, at) => key === b[at]?.key);
 }
+
+/** `Map.groupBy`, which the client's oldest browsers lack. */
+export function groupedBy<T>(all: readonly T[], numberOf: (each: T) => number): Map<number, T[]> {
+  const groups = new Map<number, T[]>();
+  for (const each of all) if (groups.get(numberOf(each))?.push(each) === undefined) groups.set(numberOf(each), [each]);
+  return groups;
+}
