@@ -29,7 +29,7 @@ export const corrections = [
   ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
     release,
     what: "A document that was created after a delete was merged with a concurrent change of the deleted one.",
-    applies: ({ story }, then, now) => hasOneSidedDelete(story) && hasNewWholeConflict(then, now),
+    applies: ({ story }, then, now) => hasOneDelete(story) && hasNewWholeConflict(then, now),
   })),
   ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
     release,
@@ -53,9 +53,10 @@ export function takeOutRacedDelete({ story }, { document }) {
   return true;
 }
 
-/** Whether one side has deleted the document, and the other has not. */
-function hasOneSidedDelete(story) {
-  return story.includes("left: delete") !== story.includes("right: delete");
+/** Whether the document was deleted, but not by both sides. */
+function hasOneDelete(story) {
+  const isOnBothSides = story.includes("left: delete") && story.includes("right: delete");
+  return story.some((step) => step.endsWith(": delete")) && !isOnBothSides;
 }
 
 /** Whether the merge now has a conflict between whole documents, and had none. */
