@@ -384,10 +384,13 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
   return { ...base, shown, sides };
 }
 
-/** Whether the stored state `onto` has a document that was created in the place of that of `base` (I2700). */
+/** Whether the stored state `onto` has another document in the place of that of `base` (I2700). */
 export function isCreatedAnew({ branch }: Base, { branch: { read } }: Base): boolean {
-  const versions = [...read.versions, ...read.deletes];
-  return branch.bytes !== undefined && Recreations.among(versions, MERGING.text).isNewTo(clockOf(branch));
+  if (branch.bytes === undefined) return false;
+  const clock = clockOf(branch);
+  const present = Recreations.among([...read.versions, ...read.deletes], MERGING.text);
+  const seen = branch.read.versions.filter(({ dot }) => clock.covers(dot));
+  return present.isNewTo(clock) || present.differsFrom(Recreations.among(seen, MERGING.text));
 }
 
 /** The writes that a save of this stored value has seen. Its state may have further ones. */

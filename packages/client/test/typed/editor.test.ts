@@ -343,6 +343,21 @@ describe("after a long time", () => {
     expect(await stored(key)).toMatchObject({ value: { title: "eve" }, questions: [] });
   });
 
+  test("I2700: an unsaved change does not move to an earlier document that a late save has brought back", async () => {
+    const key = await created({ title: "ada" });
+    const base = await stored(key);
+    await forms.delete(key);
+    await forms.update(key, () => ({ title: "eve" }));
+    const { editor } = await opened(key);
+    editor.set({ title: "eve", note: "paid" });
+    await forms.delete(key);
+    await forms.put(key, { title: "ada", n: 1 }, { base });
+    await until(() => expect(editor.stored?.value).toEqual({ title: "ada", n: 1 }));
+    await editor.flush();
+    expect(JSON.stringify(await stored(key))).not.toContain('{"title":"ada","n":1,"note":"paid"}');
+    expect((await stored(key))?.value).toEqual({ title: "eve", note: "paid" });
+  });
+
   test("I1256: a call does not repeat its write after the machine has slept", async () => {
     const key = await created({ n: 0 });
     const { line, client } = page();

@@ -74,6 +74,22 @@ export class Recreations {
     return this.all.length > 0 && !read.isEmpty && this.current.every(isNew) && !mayBeShortened(read);
   }
 
+  /**
+   * Whether the document that readers are shown is certainly another one than that of these `earlier` versions of the key.
+   * It may be an older one, which a late save has brought back after both were deleted.
+   */
+  differsFrom(earlier: Recreations): boolean {
+    const birthsIn = ({ current }: Recreations): Marks | undefined =>
+      current.length > 0 && current.every(({ lineage }) => lineage)
+        ? current.flatMap((each) => each.lineage?.births ?? [])
+        : undefined;
+    const own = birthsIn(this);
+    const others = birthsIn(earlier);
+    if (own === undefined || others === undefined) return false;
+    const wasKnown = own.every((birth) => earlier.all.some(({ version }) => version.clock.covers(birth)));
+    return wasKnown && !own.some((birth) => others.some((other) => sameMarks([birth], [other])));
+  }
+
   /** Those of `sides` whose value at this path is outlived by that of another of them. They are never all. */
   outlivedAmong({ way, trail: { rules } }: MergePath, sides: readonly Side[]): readonly Side[] {
     // The items of DynamoDB's tables have their own rules for a removal that meets a change.
