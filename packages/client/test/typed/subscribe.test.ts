@@ -1,3 +1,4 @@
+// tier: more
 /** `subscribe` and `count`, on the fake. */
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** Concurrent moves in every kind of list (I1470 to I1472). */
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

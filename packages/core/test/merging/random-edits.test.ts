@@ -1,3 +1,4 @@
+// tier: more
 /** Three sites edit at random, from current values and from stale forms, and never look at conflicts (I905, I906). */
 import { describe, expect, it } from "vitest";
 import { count } from "../counts.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** A node that is stopped at any point leaves no timer, and sends nothing (I930). */
 import { expect, test } from "vitest";
 import { count } from "../counts.js";

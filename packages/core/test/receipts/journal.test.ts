@@ -1,3 +1,4 @@
+// tier: more
 /** The journal on a disk that fills up, loses its power and rots. */
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";

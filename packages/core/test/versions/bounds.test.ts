@@ -1,3 +1,4 @@
+// tier: more
 import { describe, expect, it } from "vitest";
 import { encodeBase64url } from "../../src/base/base64url.js";
 import { limits } from "../../src/base/limits.js";

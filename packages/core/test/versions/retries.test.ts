@@ -1,3 +1,4 @@
+// tier: more
 /** Retries of a client's write through any coordinators (I13, known disaster 6). */
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// tier: more
 /** Every message is decoded as it was encoded, and invalid bytes are refused with a MalformedError. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";

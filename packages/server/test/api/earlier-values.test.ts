@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Random writes, also concurrent and repeated ones, replace and remove recognizable values. No byte that a reader then receives has one (I1775). That no
  * hash of one is sent either is tested in core's readers-states.test.ts.

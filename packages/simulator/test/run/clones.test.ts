@@ -1,3 +1,4 @@
+// tier: more
 /** Copies of a cluster's disks run beside it, in random orders of starts, and never change it (I1550 to I1553). */
 import { Rng } from "@kvorum/core";
 import { advice } from "@kvorum/core/checks";

@@ -1,3 +1,4 @@
+// tier: more
 /** What the order does about damage (I557), and what its reads cost (I559). */
 import { Rng } from "@kvorum/core";
 import { checkStore, run, SimulatedDisk, type LogStorage } from "@kvorum/store";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * I2860, I2861: for random models, values and kinds of write, a write is refused without an effect, or a read shows the
  * model's output for it, an index finds that output, and unknown fields are neither lost nor set.

@@ -1,3 +1,4 @@
+// tier: more
 /** Deleting a bucket: nothing of it stays or comes back, and the deletion itself takes no space for ever (I233, I234). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

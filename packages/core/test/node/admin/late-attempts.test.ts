@@ -1,3 +1,4 @@
+// tier: more
 /** Attempts whose call has ended: the caller has hung up, its time is over, or the member was paused (decision 89). */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * Anti-entropy between real nodes (Dynamo §4.7): it finds and merges the keys that differ, and costs almost nothing if
  * none do (I46, I47).

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A data folder belongs to one member and may run once at a time: restarts, copies, backups, replaced and removed
  * members (I25, I55, I80).

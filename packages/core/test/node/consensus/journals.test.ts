@@ -1,3 +1,4 @@
+// tier: more
 /** Retries of writes whose receipts have left their register's state. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

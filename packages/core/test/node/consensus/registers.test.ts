@@ -1,3 +1,4 @@
+// tier: more
 /** Reads and writes in a consistent bucket, on whole nodes in virtual time. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

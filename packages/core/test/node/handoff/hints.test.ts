@@ -1,3 +1,4 @@
+// tier: more
 /** Sloppy quorums and hinted handoff (Dynamo §4.6; I32 to I36), on real nodes in virtual time. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** The indexes in a bucket's settings, on a cluster in memory: one test for each way in which a find can go wrong. */
 import { expect, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

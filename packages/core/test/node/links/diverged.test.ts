@@ -1,3 +1,4 @@
+// tier: more
 /** A site with old data stops its link, and the advice that it gives works (I649). A site that has lost data gets it again (I662). */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { reinstate } from "../../../src/node/start/reinstating.js";

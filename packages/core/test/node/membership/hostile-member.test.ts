@@ -1,3 +1,4 @@
+// tier: more
 /**
  * A member sends messages that no correct member sends (I160, I161). The others neither store them nor pass them on,
  * and continue.

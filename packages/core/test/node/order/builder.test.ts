@@ -1,3 +1,4 @@
+// tier: more
 /** The builder gives stored records their entries once, whichever writes, kills and full disks come between (I558). */
 import { expect, test } from "vitest";
 import { spaces } from "../../../src/ordering/spaces.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * The paper's sentences on GET and PUT, one test for each (Dynamo §4.5, "Execution of get() and put() operations"). A
  * replica answers with a state, "not found" or "don't know" (I17).

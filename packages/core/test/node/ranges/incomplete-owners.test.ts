@@ -1,3 +1,4 @@
+// tier: more
 /** A range or a scan misses no acknowledged item, and shows no removed one, whatever an owner lacks (I410, I414). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** For any history, any quorum of replicas and any page size, ranges, scans and indexes equal a sorted map. */
 import { expect, test } from "vitest";
 import { isConsistentKind, isOrderedKind, keyKinds } from "../../../src/base/key-id.js";

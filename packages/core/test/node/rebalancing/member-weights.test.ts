@@ -1,3 +1,4 @@
+// tier: more
 /** A member's share follows its weight, which changes only on request (I1430 to I1432). */
 import { expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

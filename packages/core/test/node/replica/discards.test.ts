@@ -1,3 +1,4 @@
+// tier: more
 /** A candidate that a write discards without deciding goes into the key's history (I924). */
 import { expect, test } from "vitest";
 import { computedHere } from "../../../src/base/computation.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** A purge erases a key's history and hints from every disk, also where its tombstone never arrives (I1773). */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /** No byte of a read depends on a value that was replaced or removed, so none can be guessed from it (I1775). */
 import { afterEach, expect, test, vi } from "vitest";
 import { operationTag, receiptOf } from "../../../src/node/api/operation-tag.js";

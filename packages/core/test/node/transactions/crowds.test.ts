@@ -1,3 +1,4 @@
+// tier: more
 /** Many transactions and writes at the same keys, in virtual time (I491). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

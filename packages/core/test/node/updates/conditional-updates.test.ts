@@ -1,3 +1,4 @@
+// tier: more
 /**
  * An update that comes straight from its read is written without a second one, but only where that would find nothing (I1110).
  * It and a patch that is alone take the fast path, and make what the general one makes (I1330).

@@ -1,3 +1,4 @@
+// tier: more
 /** Patches and writes of documents keep their own conditions, also when they share a round or take a shortcut (I912, I1110, I1330). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";

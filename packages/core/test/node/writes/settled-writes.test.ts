@@ -1,3 +1,4 @@
+// tier: more
 /** Retries of writes that had no effect, or whose effect is gone. None of them acts again, unless its bucket was deleted. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

@@ -1,3 +1,4 @@
+// tier: more
 /**
  * What a coordinator does with a write, and what it tells the client if the write fails (Dynamo §4.3, §4.5; I6,
  * I13, I15 and I19).

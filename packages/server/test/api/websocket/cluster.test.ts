@@ -1,4 +1,4 @@
-// tier: short
+// tier: more
 /** Clients over a WebSocket at real nodes: who gets in, what they learn, and that any member serves them (I1040, I1043, I1044). */
 import { connect, json } from "@kvorum/client";
 import type { Hello } from "@kvorum/core";

@@ -1,3 +1,4 @@
+// tier: more
 /** Items when answers are lost, members die and the network splits. */
 import { describe, expect, it } from "vitest";
 import { fail, type ConflictViews, type Outcome } from "@kvorum/core";

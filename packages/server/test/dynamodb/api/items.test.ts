@@ -1,3 +1,4 @@
+// tier: more
 /** The operations on items, as their clients see them. */
 import { describe, expect, it } from "vitest";
 import { decodeItem, encodeItem } from "../../../src/dynamodb/model/items/stored.js";

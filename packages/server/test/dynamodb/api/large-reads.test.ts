@@ -1,3 +1,4 @@
+// tier: more
 /** Requests that read many items fetch little more than they answer, and share a limit of memory (I489). */
 import { afterEach, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { ReadRoom } from "../../../src/network/http/reading.js";

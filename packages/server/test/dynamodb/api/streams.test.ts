@@ -1,3 +1,4 @@
+// tier: more
 /** DynamoDB Streams through the SDK, on a real node. */
 import type { StreamViewType } from "@aws-sdk/client-dynamodb";
 import {

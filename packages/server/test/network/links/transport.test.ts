@@ -1,3 +1,4 @@
+// tier: more
 /** The WebSockets of links, between a real API and a real dialer: who gets in (I652), and what a faulty site can cost (I653). */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
