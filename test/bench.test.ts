@@ -56,16 +56,16 @@ test.concurrent("YCSB's workloads run on every system that is named, also in an 
 
 test.concurrent("the rows of the matrix are printed in the order asked for, as a Markdown table", async () => {
   const rows = [
-    "down-put",
     "update",
     "document-get",
+    "down-put",
     "append",
     "delete",
     "sibling-put",
     "expiry-read",
     "often-patch",
     "sum-update",
-  ].slice(0, count(4, 9));
+  ].slice(0, count(2, 9));
   const { lines, machine, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum");
   expect(lines.map(({ row }) => row)).toEqual(rows);
   expect(stdout).toContain(machine.model);

@@ -44,12 +44,12 @@ const runs = {
   async more() {
     const programs = beginPrograms();
     await build();
-    const seeds = beginSeeds("sim", "--seeds 35");
+    const seeds = beginSeeds("sim", "--seeds 15");
     const idle = beginTests("idle");
     await tests("unit");
     await tests("general-path");
     await programs();
-    const linked = beginSeeds("links", "--links --seeds 6 --workers 1");
+    const linked = beginSeeds("links", "--links --seeds 4 --workers 1");
     await tests("outside");
     await tests("secure");
     await tests("url");

@@ -1,6 +1,7 @@
 // tier: more
 /** The same stories end the same in TypeScript, in Python and with one writer of each, also while a node is killed or hangs (I1610). */
 import { expect, it, onTestFinished } from "vitest";
+import { isLong } from "../../packages/core/test/counts.js";
 import { useCluster } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
 import { writers, type Language, type Writer } from "./writers.js";
@@ -120,6 +121,9 @@ const casts: readonly (readonly [Language, Language])[] = [
   ["python", "typescript"],
 ];
 
+/** Each Python writer is a process. So in a short run the casts take turns, and each story still gets all of them. */
+const castsOf = (turn: number): typeof casts => casts.filter((_, at) => isLong || at === turn % casts.length);
+
 /** The first node is the one that the Python writers use. Each fault returns how to end it. */
 const faults: Record<string, (nodes: readonly KvorumNode[]) => Promise<() => unknown>> = {
   "all nodes are healthy": async () => () => {},
@@ -146,8 +150,8 @@ it.for(Object.entries(faults).map(([name, begin], round) => ({ name, begin, roun
   async ({ begin, round }) => {
     const { nodes } = cluster();
     await cluster().settled();
-    const plays = Object.entries(stories).flatMap(([story, { play, ends }]) =>
-      casts.map((cast) => ({ story, play, ends, cast })),
+    const plays = Object.entries(stories).flatMap(([story, { play, ends }], at) =>
+      castsOf(at + round).map((cast) => ({ story, play, ends, cast })),
     );
     const meanwhile = barrier(plays.length, async () => {
       const end = await begin(nodes);

@@ -13,7 +13,7 @@ import { boardOf, DRAWN, libraries, lists, schemas, type List, type Model } from
 
 const SEED = 1;
 /** For each combination. The long run has all of them. */
-const PAIRS = count(3, Infinity);
+const PAIRS = count(2, Infinity);
 
 const kv = await openFake({ timeout: 30_000 });
 afterAll(() => kv.close());

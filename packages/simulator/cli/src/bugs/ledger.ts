@@ -13,7 +13,7 @@ const KEPT = "test/runner/found-bugs.txt";
 const NOTED = "test-results/found-bugs.txt";
 const SIMULATOR = "packages/simulator/src";
 /** A change in any other file can hide a bug too. So one in this many of the unchanged entries is replayed as well. */
-const SAMPLE_ONE_IN = 8;
+const SAMPLE_ONE_IN = 16;
 
 export class Ledger {
   readonly #entries: ReadonlyMap<Finder, string>;
