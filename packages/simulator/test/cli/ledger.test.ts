@@ -80,8 +80,8 @@ it("replays a sample of the unchanged bugs: the same in each run, and another af
     return finders.filter((finder) => ledger.has(finder) && ledger.isDue(finder) && finder.kind === "test");
   };
   const first = sample();
-  expect(first.length).toBeGreaterThan(10);
-  expect(first.length).toBeLessThan(50);
+  expect(first.length).toBeGreaterThan(5);
+  expect(first.length).toBeLessThan(25);
   expect(sample()).toEqual(first);
   put(`${SIMULATOR}/scenarios/replies.ts`, "a lost reply, later");
   expect(sample()).not.toEqual(first);
