@@ -386,9 +386,11 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
 
 /** Whether the stored state `onto` has another document in the place of that of `base` (I2700). */
 export function isCreatedAnew({ branch }: Base, { branch: { read } }: Base): boolean {
-  if (branch.bytes === undefined) return false;
   const clock = clockOf(branch);
   const present = Recreations.among([...read.versions, ...read.deletes], MERGING.text);
+  // A document that the user creates is another one than any whose delete the editor has seen.
+  if (branch.bytes === undefined)
+    return present.current.some(({ lineage }) => lineage?.births.some((birth) => clock.covers(birth)));
   const seen = branch.read.versions.filter(({ dot }) => clock.covers(dot));
   return present.isNewTo(clock) || present.differsFrom(Recreations.among(seen, MERGING.text));
 }

@@ -159,7 +159,11 @@ export function missingState(
   { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,
   settings: string = JSON.stringify({ merge: options.merge }),
 ): ReadResult {
-  const read = ReadResult.of(transport.primitives.text, new Uint8Array(), "", settings);
+  return ofOwnCluster(transport, ReadResult.of(transport.primitives.text, new Uint8Array(), "", settings));
+}
+
+/** Notes that a state which the editor has built itself belongs to the cluster of the offline store. */
+export function ofOwnCluster(transport: DocumentSteps<unknown>["transport"], read: ReadResult): ReadResult {
   const device = LocalData.of(transport)?.device;
   return device?.restored(read, device.owner.cluster) ?? read;
 }

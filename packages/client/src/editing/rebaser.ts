@@ -97,8 +97,10 @@ export class Rebaser<T> {
     if (base === undefined) return { base: next, value: copyWithOrigins(value) };
     if (!isUnsaved) return { base: next, value: await bases.afterSave(base, state.value, value) };
     const own = { base: next, value: state.value };
-    if (this.isForeign(base) || isCreatedAnew(base, next))
-      return state.mayRevive ? this.#transplanted(base, next) : undefined;
+    if (this.isForeign(base)) return state.mayRevive ? this.#transplanted(base, next) : undefined;
+    // A delete is never moved to another document. With its old context, it removes nothing of that.
+    if (isCreatedAnew(base, next))
+      return state.mayRevive && !state.isRemoved ? this.#transplanted(base, next) : undefined;
     // If another writer has changed the value or added a conflicting one, an unsaved delete keeps its old causal
     // context. With the new one, it would also delete changes that its user has not seen.
     const hasNewConflict = [...next.conflicts].some(([path, values]) => base.conflicts.get(path) !== values);

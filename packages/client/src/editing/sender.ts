@@ -14,7 +14,7 @@ import type { Draft } from "./draft.js";
 import { baseAfter, type Base, type Save } from "./editor-bases.js";
 import { DISPUTED, type EditorDevice } from "./editor-device.js";
 import { lastPendingOf, pendingOf, type EditorEvent, type Pending } from "./editor-state.js";
-import { missingState } from "./following.js";
+import { missingState, ofOwnCluster } from "./following.js";
 import type { Rebaser } from "./rebaser.js";
 
 /**
@@ -165,11 +165,13 @@ export class Sender<T> {
     draft.apply({ kind: "delete-begun" });
     await (device && unlessPageEnds(() => device.keep()));
     if (!isOpen()) return;
-    if (branch.bytes !== undefined) await steps.delete(draft.key, branch.context);
+    const context = branch.bytes && (await steps.delete(draft.key, branch.context));
     const read = await draft.following.read();
-    // A concurrent change by another writer survives the delete. The editor then continues from an empty state instead
-    // of `read`, so that the user's later changes are concurrent with that change, and do not overwrite it.
-    const gone = read.siblings.length === 0 ? read : missingState(steps, read.settings);
+    // A concurrent change by another writer survives the delete. The editor then continues from the delete alone, so
+    // that the user's later changes make a new document, and neither overwrite that change nor merge with it.
+    const left = context && read.leftBy(context);
+    const alone = left ? ofOwnCluster(steps.transport, left) : missingState(steps, read.settings);
+    const gone = read.siblings.length === 0 ? read : alone;
     const { base } = await draft.bases.latest(gone, undefined);
     if (isOpen()) this.#saved({ kind: "stored", base });
   }

@@ -358,6 +358,47 @@ describe("after a long time", () => {
     expect((await stored(key))?.value).toEqual({ title: "eve", note: "paid" });
   });
 
+  test("I2700: saveAgain does not move an unsaved delete to the document that has the key now", async () => {
+    const key = await created({ title: "ada" });
+    const { editor } = await opened(key);
+    change(editor, { note: "paid" });
+    await forms.delete(key);
+    await forms.update(key, () => ({ title: "eve" }));
+    await expect(editor.flush()).rejects.toMatchObject({ code: "condition-failed" });
+    await until(() => expect(editor.stored?.value).toEqual({ title: "eve" }));
+    editor.remove();
+    editor.saveAgain();
+    await editor.flush();
+    expect((await forms.get(key))?.value).toEqual({ title: "eve" });
+  });
+
+  test("I2700: a value after a delete stays apart from a change that has outlasted the delete", async () => {
+    const key = await created({ title: "ada" });
+    const { editor } = await opened(key, { initial: {} });
+    editor.remove();
+    editor.set({ note: "new" });
+    await forms.patch(key, { set: { "/n": 1 } });
+    await editor.flush();
+    expect((await stored(key)).value).toEqual({ note: "new" });
+    expect((await conflicts(key))[""]).toContainEqual({ title: "ada", n: 1 });
+  });
+
+  test("I2700: an unsaved change stays with its document when a later one comes back beside it", async () => {
+    const key = await created({ title: "ada" });
+    const ada = await stored(key);
+    await forms.delete(key);
+    await forms.update(key, () => ({ title: "eve" }));
+    const eve = await stored(key);
+    await forms.delete(key);
+    await forms.put(key, { title: "ada", n: 1 }, { base: ada });
+    const { editor } = await opened(key);
+    change(editor, { note: "paid" });
+    await forms.put(key, { title: "eve", n: 2 }, { base: eve });
+    await until(() => expect(editor.stored?.value).toEqual({ title: "eve", n: 2 }));
+    await editor.flush().catch(() => {});
+    expect((await stored(key)).value).toEqual({ title: "eve", n: 2 });
+  });
+
   test("I1256: a call does not repeat its write after the machine has slept", async () => {
     const key = await created({ n: 0 });
     const { line, client } = page();

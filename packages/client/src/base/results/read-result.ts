@@ -9,6 +9,7 @@ import {
   encodeState,
   formatDot,
   mergeSettingsOf,
+  peekContext,
   racedAmong,
   Reader,
   VersionVector,
@@ -210,6 +211,20 @@ export class ReadResult {
     const read = new ReadResult(text, { kind: "got", body, context: NO_CONTEXT, needed, received, fallbacks, merging });
     read.#contextText = context;
     return read;
+  }
+
+  /**
+   * The state that a delete has left, without the concurrent versions of this read. `context` is from the delete's
+   * response. Undefined if this read lacks the tombstone.
+   */
+  leftBy(context: Uint8Array): ReadResult | undefined {
+    const vector = peekContext(this.#text, context)?.vector;
+    const all = this.body.length === 0 ? [] : decodeState(new Reader(this.#text, this.body)).siblings;
+    const siblings = all.filter(({ deleted, dot }) => deleted && vector?.covers(dot));
+    if (vector === undefined || siblings.length === 0) return undefined;
+    const writer = new Writer(this.#text);
+    encodeState(writer, { siblings, vector });
+    return ReadResult.of(this.#text, writer.view(), contextText(context), this.settings);
   }
 
   /**

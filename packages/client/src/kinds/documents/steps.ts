@@ -215,10 +215,12 @@ export class DocumentSteps<T> implements Target<T> {
 
   /**
    * Sends the delete of a document that the program has open in an editor. The request needs no idempotency key. It
-   * removes only the versions that `context` covers, so even a late repetition cannot remove a newer write.
+   * removes only the versions that `context` covers, so even a late repetition cannot remove a newer write. Returns the
+   * context that covers the delete.
    */
-  async delete(key: Key, context: string): Promise<void> {
-    await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
+  async delete(key: Key, context: string): Promise<Uint8Array> {
+    const options = writingOf({ context }, { ...this.options, ttl: undefined }, "");
+    return (await this.transport.delete(this.name, key, options)).context;
   }
 
   /**

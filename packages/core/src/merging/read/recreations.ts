@@ -76,7 +76,7 @@ export class Recreations {
 
   /**
    * Whether the document that readers are shown is certainly another one than that of these `earlier` versions of the key.
-   * It may be an older one, which a late save has brought back after both were deleted.
+   * Their reader may know of it, because a late save may have brought it back after its delete.
    */
   differsFrom(earlier: Recreations): boolean {
     const birthsIn = ({ current }: Recreations): Marks | undefined =>
@@ -86,8 +86,7 @@ export class Recreations {
     const own = birthsIn(this);
     const others = birthsIn(earlier);
     if (own === undefined || others === undefined) return false;
-    const wasKnown = own.every((birth) => earlier.all.some(({ version }) => version.clock.covers(birth)));
-    return wasKnown && !own.some((birth) => others.some((other) => sameMarks([birth], [other])));
+    return !own.some((birth) => others.some((other) => sameMarks([birth], [other])));
   }
 
   /** Those of `sides` whose value at this path is outlived by that of another of them. They are never all. */
