@@ -60,7 +60,7 @@ export class Changes {
       const changes = this.all.filter((each) => each.sort === sort);
       const document = stored.get(sort);
       this.#judgeMarks(sort, changes, document);
-      if (document !== undefined) this.#judgeCreation(sort, changes, document.value);
+      if (document !== undefined) this.#judgeCreation(sort, changes, document);
       // A user who deletes an item and creates it again subtracts the votes of the others.
       if (document !== undefined && changes.every(({ deletes }) => deletes === undefined))
         this.#judgeSum(sort, changes, document.value);
@@ -69,8 +69,7 @@ export class Changes {
   }
 
   #judgeMarks(sort: string, changes: readonly Change[], document: Document<Dish> | undefined): void {
-    const sides = document?.questions.flatMap(({ path, candidates }) => (path === "" ? candidates : [])) ?? [];
-    const values = [document?.value, ...sides.map(({ value }) => value as Dish | undefined)];
+    const values = [document?.value, ...wholesIn(document)];
     // A save that was stored twice can conflict at its mark with a new creation of the item. The conflict then shows it.
     const disputed = document?.questions.flatMap(({ path }) => /^\/marks\/(.*)/.exec(path)?.[1] ?? []) ?? [];
     const marks = [...disputed, ...values.flatMap((value) => Object.keys(value?.marks ?? {}))];
@@ -88,16 +87,27 @@ export class Changes {
 
   /**
    * Only a delete removes marks. So an item that has a change must also have the marks that its user saw, unless the user
-   * has chosen to save it again (I2700).
+   * has chosen to save it again (I2700). Concurrent creations are one item, but beside a predecessor they may be separate
+   * values of its conflict.
    */
-  #judgeCreation(sort: string, changes: readonly Change[], { marks }: Dish): void {
+  #judgeCreation(sort: string, changes: readonly Change[], document: Document<Dish>): void {
+    const { marks } = document.value;
+    const earlier = changes.slice(
+      0,
+      changes.findIndex(({ name }) => name in marks),
+    );
+    const isInConcurrent = ({ name, saw }: Change): boolean =>
+      !earlier.some(({ deletes }) => deletes?.some((each) => saw.includes(each))) &&
+      wholesIn(document).some((side) => side && name in side.marks && saw.some((each) => each in side.marks));
     const chosen = changes.some(({ repeats }) => repeats !== undefined);
-    for (const { name, user, saw } of chosen ? [] : changes)
-      if (name in marks && saw.length > 0 && !saw.some((each) => each in marks))
+    for (const change of chosen ? [] : changes) {
+      const { name, user, saw } = change;
+      if (name in marks && saw.length > 0 && !saw.some((each) => each in marks) && !isInConcurrent(change))
         this.ledger.report(
           "a-change-reaches-its-creation",
           `${sort} has ${name} of user ${user}, meant for the item with ${saw.join()}`,
         );
+    }
   }
 
   #judgeSum(sort: string, changes: readonly Change[], { votes, marks }: Dish): void {
@@ -110,4 +120,10 @@ export class Changes {
         this.ledger.report("sums-are-exact", `user ${user} has counted ${least} to ${most} in ${sort}, not ${count}`);
     }
   }
+}
+
+/** The values of a conflict about the whole item. */
+function wholesIn(document: Document<Dish> | undefined): (Dish | undefined)[] {
+  const sides = document?.questions.flatMap(({ path, candidates }) => (path === "" ? candidates : [])) ?? [];
+  return sides.map(({ value }) => value as Dish | undefined);
 }
