@@ -56,10 +56,10 @@ test.concurrent("YCSB's workloads run on every system that is named, also in an 
 
 test.concurrent("the rows of the matrix are printed in the order asked for, as a Markdown table", async () => {
   const rows = [
+    "append",
     "update",
     "document-get",
     "down-put",
-    "append",
     "delete",
     "sibling-put",
     "expiry-read",
