@@ -31,13 +31,13 @@ export const corrections = [
     what: "A document that was created after a delete was merged with a concurrent change of the deleted one.",
     applies: ({ story }, then, now) => hasOneDelete(story) && hasNewWholeConflict(then, now),
   })),
-  ...[...BEFORE_04, "4c1a4222", "0.5.0", "0.6.0", "0.7.0"].map((release) => ({
-    release,
+  {
+    release: "cddfcbf4",
     what:
-      "Both sides have created the document again, one by a put without a context. Its record equals that of a put " +
-      "over the old document, so the conflict between the same two values is now one of whole documents.",
+      "Not wrong, only different: both sides have created the document again, but one record does not name its put " +
+      "without a context. The conflict between the same two values is now one of whole documents.",
     applies: ({ bucket, key }, then, now) => bucket === "sum" && key === "k2" && hasNewWholeConflict(then, now),
-  })),
+  },
 ];
 
 /**

@@ -123,7 +123,9 @@ export class Recreations {
       if (old.lineage?.isRevived === true && !lineage.isRevived && !knows(version.clock, old.lineage)) return true;
       // A writer that has found no document replaces no tombstone. That then stands between the two documents.
       const deletes = this.#deletes.filter((each) => !knows(each.clock, lineage));
-      if (old.lineage !== undefined) return [version, ...deletes].some((each) => knows(each.clock, old.lineage));
+      // A put without a context has read no document, so it stands for the birth where the record names only that.
+      const births = old.lineage?.births ?? old.root.entry?.tally?.assigned?.marks;
+      if (births !== undefined) return [version, ...deletes].some((each) => coversAny(each.clock, births));
       const sharesPast = (other: MergeVersion): boolean => !other.clock.intersection(clock).isEmpty;
       return (
         (sharesPast(version) && !coversAll(clock, root.entry?.removals ?? [])) ||
