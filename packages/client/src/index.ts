@@ -39,6 +39,9 @@ export type {
 export type { MergePatch, Operations } from "./kinds/plain/patch.js";
 export type { Listed, Listing, Sorted } from "./calls/value-lists.js";
 export type { CountOptions } from "./calls/count.js";
+export type * from "./queries/options.js";
+export type { Queried, Queries, QueryCalls } from "./queries/queries.js";
+export type { Chosen, Operators, Path, ValueAt, Where } from "./queries/where.js";
 export type { ChangeHandler, SubscribeOptions } from "./calls/subscribe.js";
 export type { Change, WatchEvent, WatchOptions } from "./calls/watch.js";
 export type { Codec, InputOf, StoredForm } from "./values/codecs/codec.js";
@@ -71,6 +74,7 @@ export {
   TimeoutError,
   UnreachableError,
   ValidationError,
+  type ItemFailure,
   type KeyTrouble,
   type KvorumErrorCode,
   type KvorumErrorDetails,

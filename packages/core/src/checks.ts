@@ -42,3 +42,4 @@ export { WEIGHT_DEFAULT, WEIGHT_MAX } from "./ring/membership-log.js";
 export { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "./ordering/index-values.js";
 export { parseWithDigits, withSchemaDigits } from "./node/api/schema-setting.js";
 export { settingNames } from "./node/api/bucket-change.js";
+export { Groups, type GroupJson } from "./queries/groups.js";

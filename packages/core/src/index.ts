@@ -133,3 +133,8 @@ export type * from "./ports/link-transport.js";
 export { all, run, wait, type Task } from "./base/task.js";
 export { checkPut } from "./node/plans/demands.js";
 export { schemaText } from "./node/api/schema-setting.js";
+export { shownIndex } from "./node/api/bucket-indexes.js";
+export { CHANGE_DOCUMENT, CHANGE_VALUE } from "./node/queries/bulk-functions.js";
+export { EXAMINE } from "./queries/examine.js";
+export { keysToQuery, rightsToQuery } from "./wire/query-messages.js";
+export { requestBytesMax } from "./queries/query.js";

@@ -12,12 +12,13 @@ from ._errors import (
     TimeoutError,
     ValidationError,
 )
-from ._results import Document, Event, Resolved, Snapshot, Versioned
+from ._results import BulkResult, Document, Event, Resolved, Snapshot, Versioned
 
 __version__ = "0.8.0"
 
 __all__ = [
     "Bucket",
+    "BulkResult",
     "Candidate",
     "Client",
     "ConditionFailedError",

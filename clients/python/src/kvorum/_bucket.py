@@ -11,13 +11,14 @@ from ._conflicts import conflicts_in
 from ._declaration import Declaration
 from ._errors import ConflictError, ValidationError, bad_parameter
 from ._json import Json
-from ._keyspace import Change, Keyspace, Quorum
+from ._keyspace import Change, Quorum
+from ._queries import Queryable
 from ._results import Resolved, extras_in, kept_expiry
 
 Resolve = Callable[[list[Any]], Any] | Literal["merge", "newest"]
 
 
-class Bucket(Keyspace[Resolved]):
+class Bucket(Queryable[Resolved]):
     """Create it with `kv.bucket`."""
 
     def __init__(

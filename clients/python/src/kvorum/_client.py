@@ -137,8 +137,10 @@ class Client:
         if not isinstance(indexes, dict) or not all(isinstance(index, dict) for index in indexes.values()):
             raise bad_parameter('indexes is a dict such as {"byTag": {"paths": ["/tags/*"]}}')
         # A node sees the definition only if the bucket lacks the index.
-        for option in {*index for index in indexes.values()} - {"paths", "local"}:
-            raise bad_parameter(f'an index has "paths" and "local", but no option {option!r}')
+        for option in {*index for index in indexes.values()} - {"paths", "words", "local", "unique"}:
+            raise bad_parameter(f'an index has "paths", "words", "local" and "unique", but no option {option!r}')
+        if "consistency" not in settings and any(index.get("unique") for index in indexes.values()):
+            raise bad_parameter("a unique index needs consistent_bucket: other buckets accept every write")
         bucket = segment_of(name, "the bucket's name")
         declared = dumps({setting: value for setting, value in settings.items() if value}, "the declaration")
         return self._declarations.setdefault((bucket, declared), Declaration(self._cluster, bucket, declared))

@@ -5,12 +5,13 @@ from contextlib import suppress
 from typing import Any
 
 from ._arguments import OMITTED, Duration, Moment, expiry_header, header_of
+from ._bulk import Changeable
 from ._cluster import Call, Cluster, Reply
 from ._codecs import Codec, operation_value, text_in
 from ._declaration import Declaration
 from ._errors import ConditionFailedError, ValidationError, bad_parameter
 from ._json import Json
-from ._keyspace import Change, Keyspace, maybe_repeated, not_found, suppress_missing
+from ._keyspace import Change, maybe_repeated, not_found, suppress_missing
 from ._model_patches import Patched, two_steps
 from ._models import Model
 from ._patches import Patch, patch_of
@@ -21,7 +22,7 @@ _JSON = {"Content-Type": "application/json"}
 _Edit = Callable[[Json | None], Awaitable[tuple[dict[str, str], bytes]]]
 
 
-class ConsistentBucket(Keyspace[Versioned]):
+class ConsistentBucket(Changeable[Versioned]):
     """Create it with `kv.consistent_bucket`. Every call needs a majority of the key's replicas."""
 
     def __init__(self, cluster: Cluster, name: str, declaration: Declaration, codec: Codec) -> None:
@@ -110,6 +111,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         fields: Mapping[str, Any] | None = None,
         *,
         set: Mapping[str, Any] | None = None,
+        rename: Mapping[str, str] | None = None,
         increment: Mapping[str, float] | None = None,
         add: Mapping[str, list[Any]] | None = None,
         remove: Mapping[str, list[Any]] | None = None,
@@ -121,7 +123,7 @@ class ConsistentBucket(Keyspace[Versioned]):
         timeout: Duration | None = None,
     ) -> Versioned:
         """Changes a part of a JSON value atomically, as `patch` of documents does. It needs no merge rules."""
-        patch = patch_of(fields, set=set, increment=increment, add=add, remove=remove)
+        patch = patch_of(fields, set=set, rename=rename, increment=increment, add=add, remove=remove)
         expiry = expiry_header(ttl, expires)
         conditions = ({"If-Match": "*"} if if_exists else {}) | _condition(False, if_version)
         model, initial = self._model, None
@@ -230,6 +232,18 @@ class ConsistentBucket(Keyspace[Versioned]):
     def _written(self, reply: Reply, key: str, headers: dict[str, str], body: bytes) -> Versioned:
         value = self._codec.decode(key, operation_value(headers, body))
         return Versioned(*self._names(key), value, self._version_of(reply.response.headers.get("ETag")))
+
+    async def _store_defaults(self, call: Call, key: str, patch: Patch) -> None:
+        async def edit(stored: Json | None) -> tuple[dict[str, str], bytes]:
+            if stored is None:
+                raise not_found(key)
+            return dict(_JSON), self._model.shown(patch.after_renames(text_in(stored))).encode()
+
+        with suppress_missing():
+            await self._update(call, key, edit, {})
+
+    def _stored_in(self, item: Json) -> str:
+        return text_in(item["siblings"][0])
 
     def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
         return self._codec.encode(value)

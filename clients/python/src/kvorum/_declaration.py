@@ -8,6 +8,8 @@ from ._json import dumps, loads
 from ._paths import names_of
 
 _PARTS = ("merge", "indexes")
+ANY_INDEX = ""
+"""Stands for the index of a query that names none."""
 
 
 class Declaration:
@@ -19,7 +21,7 @@ class Declaration:
         self._settings: dict[str, Any] | None = None
 
     async def ensure(self, call: Call, *, writes: bool = False, index: str | None = None) -> None:
-        """Returns once the bucket has what the call needs: a write the merge rules, and a query its index."""
+        """Returns once the bucket has what the call needs: a write the rules and unique indexes, a query its index."""
         if not self._declared or self._is_ready(writes, index):
             return
         async with self._cluster.turn(call, self):
@@ -63,6 +65,12 @@ class Declaration:
             await self._refresh(call)
         return not needed or _has_rules(self._settings or {}, needed)
 
+    async def paths_of(self, call: Call, index: str) -> list[str]:
+        """Empty for an unknown index, which the query itself reports."""
+        declared = self._declared.get("indexes", {}).get(index)
+        setting = declared or (await self._refresh(call)).get("indexes", {}).get(index, {})
+        return list(setting.get("paths", []))
+
     async def _refresh(self, call: Call) -> dict[str, Any]:
         request = Request("GET", f"/v1/buckets/{self._bucket}", is_timed=False)
         self._settings = settings = (await self._cluster.request(call, request)).json()
@@ -91,12 +99,17 @@ class Declaration:
     def _obstacle(self, settings: dict[str, Any], writes: bool, index: str | None) -> KvorumError | None:
         missing = self._missing(settings)
         lacks_kind = "consistency" in missing or "ordered" in missing
-        if lacks_kind or (writes and "merge" in missing) or index in missing.get("indexes", {}):
+        if lacks_kind or (writes and "merge" in missing):
             return self._forbidden(missing)
-        if index in self._declared.get("indexes", {}):
-            declared, actual = _shape_of(self._declared["indexes"][index]), _shape_of(settings["indexes"][index])
-            if declared != actual:
-                return bad_parameter(f"the index {index} is declared with the paths {declared}, but has {actual}")
+        for name, setting in self._declared.get("indexes", {}).items():
+            is_decisive = name == index or (writes and setting.get("unique"))
+            if (is_decisive or index == ANY_INDEX) and name in missing.get("indexes", {}):
+                return self._forbidden(missing)
+            # Which indexes a bucket has changes no result of a query that names none, unless it searches for words.
+            if is_decisive or (index == ANY_INDEX and "words" in setting):
+                declared, actual = _shape_of(setting), _shape_of(settings["indexes"][name])
+                if declared != actual:
+                    return bad_parameter(f"the index {name} is declared with the paths {declared}, but has {actual}")
         return None
 
     def _forbidden(self, missing: dict[str, Any]) -> KvorumError:
@@ -123,4 +136,6 @@ def _has_rules(settings: dict[str, Any], needed: list[tuple[str, str]]) -> bool:
 
 
 def _shape_of(index: dict[str, Any]) -> str:
-    return dumps(index.get("paths")) + (" (local)" if index.get("local") else "")
+    notes = [f"words {dumps(index['words'])}"] if "words" in index else []
+    notes += [flag for flag in ("local", "unique") if index.get(flag)]
+    return dumps(index.get("paths", [])) + (f" ({', '.join(notes)})" if notes else "")

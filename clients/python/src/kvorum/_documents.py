@@ -6,12 +6,13 @@ from contextlib import suppress
 from typing import Any
 
 from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header, segment_of
+from ._bulk import Changeable
 from ._cluster import Call, Cluster, Request
 from ._conflicts import conflicts_in
 from ._declaration import Declaration
 from ._errors import KvorumError, bad_parameter
 from ._json import Json, dumps, loads
-from ._keyspace import ENVELOPE, Change, Keyspace, Quorum, maybe_repeated, not_found, suppress_missing
+from ._keyspace import ENVELOPE, Change, Quorum, maybe_repeated, not_found, suppress_missing
 from ._model_patches import Patched, decided, two_steps
 from ._models import Model, Plain
 from ._patches import Patch, patch_of
@@ -35,7 +36,7 @@ class _Resolves(Exception):
     """A patch may assign a path that has a conflict. That resolves it, which an update cannot tell a node."""
 
 
-class Documents(Keyspace[Document]):
+class Documents(Changeable[Document]):
     """Create it with `kv.documents`. Writing a document takes the permissions `read` and `write`."""
 
     _siblings = "document"
@@ -196,6 +197,7 @@ class Documents(Keyspace[Document]):
         fields: Mapping[str, Any] | None = None,
         *,
         set: Mapping[str, Any] | None = None,
+        rename: Mapping[str, str] | None = None,
         increment: Mapping[str, float] | None = None,
         add: Mapping[str, list[Any]] | None = None,
         remove: Mapping[str, list[Any]] | None = None,
@@ -210,7 +212,7 @@ class Documents(Keyspace[Document]):
         Pass either `fields`, a JSON Merge Patch in which None removes a field, or operations by JSON Pointer.
         `increment` needs the merge rule "sum" at its path, and `add` and `remove` need the rule "set".
         """
-        patch = patch_of(fields, set=set, increment=increment, add=add, remove=remove)
+        patch = patch_of(fields, set=set, rename=rename, increment=increment, add=add, remove=remove)
         model, initial, expiry, view = self._model, self._initial, expiry_header(ttl, expires), None
         with self._cluster.call(timeout) as call:
             if isinstance(model, Model):
@@ -227,7 +229,7 @@ class Documents(Keyspace[Document]):
                 if first is not None and view is None and fields is not None:
                     await self._patch_as_update(call, key, patch, False, expiry, may_resolve=False)
                 elif first is not None:
-                    await self._store_defaults(call, key, None if view else first)
+                    await self._store_defaults(call, key, patch, None if view else first)
                 patch = sent
             headers, body = patch.encode(initial)
             headers |= ENVELOPE | expiry
@@ -267,11 +269,11 @@ class Documents(Keyspace[Document]):
         item = await self._read(call, key)
         return view_of(item, self._model) if item["siblings"] else None
 
-    async def _store_defaults(self, call: Call, key: str, initial: str | None) -> None:
+    async def _store_defaults(self, call: Call, key: str, patch: Patch, initial: str | None = None) -> None:
         """A node patches what is stored, so an increment of a field with a default would start from 0."""
 
         async def edit(old: str | None, _: View | None) -> tuple[str | None, str]:
-            shown = self._model.shown(old or "{}")
+            shown = self._model.shown(patch.after_renames(old or "{}"))
             return shown, shown
 
         with suppress_missing():
@@ -355,6 +357,9 @@ class Documents(Keyspace[Document]):
         """
         with self._cluster.call(timeout) as call:
             await self._delete(call, key, split_context(context)[0], purge, idempotency_key)
+
+    def _stored_in(self, item: Json) -> str:
+        return view_of(item, self._model).json
 
     def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
         return _save(self._model.write(value), None, None)

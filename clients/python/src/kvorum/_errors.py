@@ -26,7 +26,7 @@ class KvorumError(Exception):
     unreadable: Sequence[tuple[str, str | None, KvorumError]] = ()
     """At the end of a list: the key, the sort key and the error of the first 100 items that were left out."""
     failed: Sequence[tuple[str, str | None, KvorumError]] = ()
-    """From `put_many`: the same for each value that was not stored."""
+    """From `put_many`, a bulk change or `backfill`: the same for the values that were not stored."""
     issues: Sequence[Issue] = ()
     """Why the bucket or the model has refused a value."""
 
@@ -71,7 +71,9 @@ def bad_parameter(message: str) -> ValidationError:
     return ValidationError("bad-parameter", message)
 
 
-_INVALID = "bad-parameter bad-context bad-value context-used kind-fixed too-large idempotency-mismatch unpatchable"
+_INVALID = (
+    "bad-parameter bad-context bad-value context-used kind-fixed too-large idempotency-mismatch unpatchable needs-index"
+)
 _CLASSES: dict[str, type[KvorumError]] = {
     "timeout": TimeoutError,
     "condition-failed": ConditionFailedError,

@@ -1,12 +1,12 @@
-"""What all kinds of bucket share: the requests for one key, lists, index queries, collections and watches."""
+"""What all kinds of bucket share: the requests for one key, lists, collections and watches."""
 
 import copy
 import re
 import uuid
 from abc import ABC, abstractmethod
-from collections.abc import AsyncGenerator, Callable, Collection, Generator, Iterable, Mapping
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Generator, Iterable, Mapping
 from contextlib import aclosing, contextmanager
-from typing import Any, Literal, Never, Self
+from typing import Any, Literal, Self
 
 from ._arguments import Duration, Moment, context_header, expiry_fields, header_of, seconds_of, segment_of, text_of
 from ._batches import results_of
@@ -147,7 +147,7 @@ class Keyspace[Found](ABC):
         self, *, prefix: str | None = None, limit: int | None = None, timeout: Duration | None = None
     ) -> AsyncGenerator[str]:
         """Lists a bucket's keys in no particular order, or a collection's sort keys, without decoding any value."""
-        _check_limit(limit)
+        check_limit(limit)
         path, query = f"/v1/kv/{self._bucket}", {"prefix": prefix}
         if self._collection is not None:
             path = f"/v1/ranges/{self._bucket}/{segment_of(self._collection, 'the key')}"
@@ -198,67 +198,6 @@ class Keyspace[Found](ABC):
             raise bad_parameter("range lists the items of one key: call collection(key).range()")
         path = f"/v1/ranges/{self._bucket}/{segment_of(self._collection, 'the key')}"
         return path, {"prefix": prefix, "start": start, "end": end}
-
-    def find(
-        self,
-        index: str,
-        *misplaced: Never,
-        equal: list[Any] | None = None,
-        prefix: str | None = None,
-        start: Any = None,
-        end: Any = None,
-        reverse: bool = False,
-        limit: int | None = None,
-        cursor: str | None = None,
-        timeout: Duration | None = None,
-    ) -> AsyncGenerator[Found]:
-        """Queries an index. `equal` has values for its first paths, and the other bounds apply to the next path."""
-        _check_query("find", index, misplaced, equal)
-        path, query = self._search_of(index, equal, prefix, start, end)
-        query["reverse"] = "true" if reverse else None
-        return self._list(path, query, limit, cursor, timeout, index)
-
-    def _search_of(
-        self, index: str, equal: list[Any] | None, prefix: str | None, start: Any, end: Any
-    ) -> tuple[str, Json]:
-        bounds = {"equal": equal, "start": start, "end": end}
-        query: Json = {
-            name: dumps(self._model.indexed(bound), name) for name, bound in bounds.items() if bound is not None
-        }
-        path = f"/v1/indexes/{self._bucket}/{segment_of(index, 'the name of the index')}"
-        return path, query | {"key": self._collection, "prefix": prefix}
-
-    async def count(
-        self,
-        index: str | None = None,
-        *misplaced: Never,
-        equal: list[Any] | None = None,
-        prefix: str | None = None,
-        start: Any = None,
-        end: Any = None,
-        limit: int | None = None,
-        timeout: Duration | None = None,
-    ) -> int:
-        """Counts what `find` would list, or without an index what a collection's `range` would, up to `limit`."""
-        _check_limit(limit)
-        _check_query("count", index, misplaced, equal)
-        if index is None and (self._collection is None or equal is not None):
-            why = "count needs the name of an index, unless it counts a range of a collection"
-            raise bad_parameter(f"{why}; to count all keys of a bucket, iterate over keys()")
-        path, query = (
-            self._range_of(prefix, start, end) if index is None else self._search_of(index, equal, prefix, start, end)
-        )
-        count = 0
-        while count != limit and not (index is None and end == ""):
-            call = self._cluster.call(timeout, is_next_step="cursor" in query)
-            await self._declaration.ensure(call, index=index)
-            query |= {"count": "true", "r": self._r, "limit": limit and limit - count}
-            page = (await self._cluster.request(call, Request("GET", path, query))).json()
-            count += page["count"]
-            if page["cursor"] is None:
-                break
-            query["cursor"] = page["cursor"]
-        return count
 
     async def subscribe(
         self,
@@ -345,37 +284,43 @@ class Keyspace[Found](ABC):
         except KvorumError as error:
             return Event("unreadable", cursor, key, sort, error=error)
 
-    async def _list(
+    def _list(
+        self, path: str, query: Json, limit: int | None, cursor: str | None, timeout: Duration | None, index: str | None = None
+    ) -> AsyncGenerator[Found]:
+        async def ask(call: Call, page: Json) -> Json:
+            await self._declaration.ensure(call, index=index)
+            parameters = {**query, **page, "siblings": self._siblings, "r": self._r, "cursors": "true"}
+            return (await self._cluster.request(call, Request("GET", path, parameters))).json()
+
+        return self._results(ask, self._found, limit, cursor, timeout)
+
+    async def _results[Result](
         self,
-        path: str,
-        query: Json,
+        ask: Callable[[Call, Json], Awaitable[Json]],
+        convert: Callable[[Json], Awaitable[Result]],
         limit: int | None,
         cursor: str | None,
         timeout: Duration | None,
-        index: str | None = None,
-    ) -> AsyncGenerator[Found]:
+    ) -> AsyncGenerator[Result]:
         """Yields all readable items first, so that one bad value does not hide the others."""
-        _check_limit(limit)
-        query = {**query, "siblings": self._siblings, "r": self._r, "cursors": "true", "cursor": cursor or None}
+        check_limit(limit)
+        after = cursor = cursor or None
         unreadable: list[tuple[str, str | None, KvorumError]] = []
         while limit != 0:
-            call = self._cluster.call(timeout, is_next_step=query["cursor"] != (cursor or None))
-            await self._declaration.ensure(call, index=index)
-            query["limit"] = min(limit or _PAGE_MAX, _PAGE_MAX)
-            page = (await self._cluster.request(call, Request("GET", path, query))).json()
+            call = self._cluster.call(timeout, is_next_step=after != cursor)
+            page = await ask(call, {"limit": min(limit or _PAGE_MAX, _PAGE_MAX), "cursor": after})
             for item in page["items" if "items" in page else "entries"]:
                 item.setdefault("key", self._collection)
                 try:
-                    found = await self._found(item)
+                    found = await convert(item)
                 except KvorumError as error:
                     if len(unreadable) < _UNREADABLE_MAX:
                         unreadable.append((item["key"], item.get("sort"), error))
                     continue
                 yield found
                 limit = limit and limit - 1
-            if page["cursor"] is None:
+            if (after := page["cursor"]) is None:
                 break
-            query["cursor"] = page["cursor"]
         if unreadable:
             first = unreadable[0][2]
             failure = error_of(first.code, f"items were left out, see `unreadable`. The first: {first.message}")
@@ -472,15 +417,9 @@ class Keyspace[Found](ABC):
         return max(call.spent_ms(), 1)
 
 
-def _check_limit(limit: int | None) -> None:
+def check_limit(limit: int | None) -> None:
     if limit is not None and (not isinstance(limit, int) or limit < 0):
         raise bad_parameter(f"limit is a whole number that is not negative, not {limit!r}")
-
-
-def _check_query(call: str, index: object, misplaced: tuple[object, ...], equal: object) -> None:
-    if misplaced or not isinstance(index, str | None) or not isinstance(equal, list | None):
-        example = f'{call}("byOwner", equal=["ada"])'
-        raise bad_parameter(f"{call} takes the name of an index, and in equal a list of values, as in {example}")
 
 
 def not_found(key: str) -> KvorumError:

@@ -26,7 +26,8 @@ class Patched:
 
     def __init__(self, model: Model, stored: str, patch: Patch) -> None:
         self._model = model
-        self._start = model.start(stored)
+        self._start = model.start(patch.after_renames(stored))
+        self._renames = {verb: paths for verb, paths in patch.operations.items() if verb == "rename"}
         if self._start.shown is MISSING:
             raise ValidationError("unpatchable", "only JSON can be patched, and this value is none")
         try:
@@ -65,7 +66,7 @@ class Patched:
         def stored_at(steps: Steps) -> Any:
             return None if (part := part_at(result, steps)) is MISSING else part
 
-        fields, operations = self._fields, dict[str, Json]()
+        fields, operations = self._fields, dict[str, Json](self._renames)
         for steps in self._assigned if fields is not None else ():
             fields = with_part(fields, steps, stored_at(steps))
         for verb, pointer, steps, argument in self._operations:
@@ -206,7 +207,7 @@ def two_steps(model: Model, stored: str | None, initial: str | None, patch: Patc
     if stored is None and patch.fields is not None:
         # A merge patch has no place for an initial value, and changes nothing if it is applied to its own result.
         return TwoSteps(result.text, Patched(model, result.text, patch).for_nodes(), None)
-    is_needed = result.shown != (stored or sent or "{}")
+    is_needed = result.shown != patch.after_renames(stored or sent or "{}")
     return TwoSteps(result.shown if is_needed else None, result.for_nodes(), sent)
 
 

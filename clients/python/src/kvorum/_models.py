@@ -98,8 +98,12 @@ class Plain:
         return None
 
     def indexed(self, bound: Any) -> Any:
-        """The bound of an index query in the form in which such a value is stored."""
+        """A filter, or the bound of an index query, with its values in the form in which they are stored."""
         return bound
+
+    def jsonable(self, patch: Any) -> Any:
+        """A patch with the model's types, such as dates, in their usual JSON form."""
+        return patch
 
 
 class Start(NamedTuple):
@@ -155,12 +159,29 @@ class Model(Plain):
     def indexed(self, bound: Any) -> Any:
         if isinstance(bound, list):
             return [self.indexed(each) for each in bound]
+        if isinstance(bound, dict):
+            return {name: self.indexed(each) for name, each in bound.items()}
         if not isinstance(bound, UUID | Enum | date | time):
             return bound
         if not self._traits.has_usual_json and not isinstance(bound, str | int):
             why = f"the model has serializers of its own, so a query cannot tell how it stores a {type(bound).__name__}"
             raise bad_parameter(f"{why}: pass the value as it is stored")
         return pydantic_core.to_jsonable_python(bound)
+
+    def jsonable(self, patch: Any) -> Any:
+        try:
+            return pydantic_core.to_jsonable_python(patch)
+        except ValueError as error:
+            raise ValidationError("bad-value", f"the patch has no JSON form: {error}") from None
+
+    @property
+    def migrates(self) -> bool:
+        return self._migrate is not None
+
+    @property
+    def core_schema(self) -> Json:
+        self._adapter.rebuild()
+        return dict(self._adapter.core_schema)
 
     def hides_fields(self, stored: str) -> bool:
         start = self.start(stored)

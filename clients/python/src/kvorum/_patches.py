@@ -5,13 +5,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from decimal import Decimal
+from itertools import combinations
 from typing import Any
 
 from ._errors import ValidationError, bad_parameter
 from ._json import Json, dumps, loads
-from ._paths import MISSING, Steps, frozen, names_of, part_at, pointer_of, with_part
+from ._paths import MISSING, Steps, frozen, names_of, overlap, part_at, pointer_of, with_part
 
-# A node applies the operations in this order.
+# A node applies the operations in this order, after the renames.
 _VERBS = ("set", "increment", "remove", "add")
 _RULES = {"increment": "sum", "remove": "set", "add": "set"}
 _EXACT = decimal.Context(prec=decimal.MAX_PREC)
@@ -47,9 +48,34 @@ class Patch:
             kind, body = "vnd.kvorum.patch", self.operations | ({} if initial is None else {"initial": loads(initial)})
         return {"Content-Type": f"application/{kind}+json"}, dumps(body, "the patch").encode()
 
+    def after_renames(self, stored: str) -> str:
+        """A model must see a value after the renames, or its default for a new name would be in their way."""
+        if "rename" not in self.operations:
+            return stored
+        try:
+            value = loads(stored)
+        except ValueError:
+            return stored
+        return stored if (renamed := self._renamed(value)) is value else dumps(renamed)
+
+    def _renamed(self, value: Any) -> Any:
+        for pointer, target in self.operations.get("rename", {}).items():
+            source, steps = tuple(names_of(pointer)), tuple(names_of(target))
+            if any(isinstance(part_at(value, path[:at]), list) for path in (source, steps) for at in range(len(path))):
+                raise _unpatchable(pointer, "only fields of objects can be renamed")
+            moved, there = part_at(value, source), part_at(value, steps)
+            if moved is MISSING:
+                continue
+            if there not in (MISSING, None) and moved is not None and frozen(there) != frozen(moved):
+                raise _unpatchable(pointer, f"{target!r} has another value already; remove one of the two")
+            kept = there if moved is None and there is not MISSING else moved
+            value = with_part(with_part(value, source, MISSING), steps_in(value, target), kept)
+        return value
+
     def applied(self, value: Any) -> Any:
         if self.fields is not None:
             return merged(value, self.fields)
+        value = self._renamed(value)
         for verb, pointer, argument in self:
             value = operated(value, steps_in(value, pointer), verb, argument)
         return value
@@ -61,9 +87,9 @@ def patch_of(fields: object, **given: object) -> Patch:
         why = "patch takes either a dict of fields, or operations"
         raise bad_parameter(f'{why}: beside {next(iter(operations))}, assign a field with set={{"/note": "…"}}')
     if not isinstance(fields, Mapping) and not operations:
-        raise bad_parameter("patch takes either a dict of fields, or the operations set, increment, add and remove")
+        raise bad_parameter("patch takes either a dict of fields, or the operations set, rename, increment, add and remove")
     if isinstance(fields, Mapping):
-        for verb in _VERBS:
+        for verb in ("rename", *_VERBS):
             if isinstance(paths := fields.get(verb), Mapping) and any(str(each).startswith("/") for each in paths):
                 why = f'this patch would store a field with the name "{verb}"'
                 raise bad_parameter(f"{why}: pass an operation as a keyword argument, as in patch(key, {verb}={{…}})")
@@ -74,6 +100,12 @@ def patch_of(fields: object, **given: object) -> Patch:
         for pointer in paths:
             if not isinstance(pointer, str) or pointer[:1] not in ("", "/") or "*" in names_of(pointer):
                 raise bad_parameter(f'{verb} at {pointer!r}: a path is a JSON Pointer such as "/stock", without "*"')
+    if renames := operations.get("rename"):
+        paths = [*renames, *renames.values()]
+        if not all(isinstance(path, str) and path.startswith("/") for path in paths):
+            raise bad_parameter('rename takes JSON Pointers, as in {"/assignee": "/owner"}')
+        if any(overlap(tuple(names_of(a)), tuple(names_of(b))) for a, b in combinations(paths, 2)):
+            raise bad_parameter("rename has a path twice, or with a path inside it: use two patches")
     return Patch(None, {verb: dict(paths) for verb, paths in operations.items()})
 
 

@@ -1,7 +1,7 @@
 """What reads, writes and watches return."""
 
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, TypedDict
 
 from ._conflicts import Conflict
 from ._errors import KvorumError
@@ -71,6 +71,14 @@ class Versioned(Item):
 
     version: str
     """What `if_version` takes."""
+
+
+class BulkResult(TypedDict):
+    """How many items a bulk change has read, how many of those matched, and how many of these it has written."""
+
+    examined: int
+    matched: int
+    changed: int
 
 
 @dataclass(frozen=True)

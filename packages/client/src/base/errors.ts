@@ -68,6 +68,14 @@ export interface Unreadable {
   readonly error: KvorumError;
 }
 
+/** An item that a bulk change could not change, and the error that a write of it would have. */
+export interface ItemFailure {
+  readonly key: string;
+  readonly sort?: string | undefined;
+  readonly code: KvorumErrorCode;
+  readonly detail: string;
+}
+
 /**
  * Base class of this client's error classes. `code` is stable; `message` is for people and may change. A call can also
  * reject with other errors, such as the reason of its aborted `signal`, or what an update's function has thrown.
@@ -91,6 +99,8 @@ export class KvorumError extends Error {
    * that a list without the option `onUnreadable` throws after its last readable item, and is not enumerable.
    */
   declare readonly unreadable?: readonly Unreadable[];
+  /** The first 100 items that a bulk change or a backfill could not change. */
+  declare readonly failures?: readonly ItemFailure[];
   /**
    * Set if a bucket from `kv.bucket` cannot decode or resolve the versions of a key. A `put` with this context replaces
    * exactly those versions.
@@ -353,6 +363,7 @@ export function errorOf(failure: Failure): KvorumError {
     case "bad-context":
     case "too-large":
     case "unpatchable":
+    case "needs-index":
     case "kind-fixed":
     case "idempotency-mismatch":
       return withReason(new ValidationError(code, detail, { effect, trace }), failure);

@@ -100,7 +100,7 @@ export function pointersOf(
       ...options,
       merge: recall(context, "state")?.read.merging.merge ?? options?.merge,
     };
-    const indexed = Object.values(indexes).flatMap(({ paths }) => paths);
+    const indexed = Object.values(indexes).flatMap(({ paths = [], words = [] }) => [...paths, ...words]);
     return [...Object.keys(merge), ...indexed].map((path) => namesOfPointer(path) ?? []);
   };
 }

@@ -2,10 +2,11 @@
  * Tells which requests may change data. If such a request has reached a node and gets no response, its effect is
  * `unknown` (I73).
  */
-import { isWrite, type Message } from "@kvorum/core/client";
+import { isBulk, isWrite, type Message } from "@kvorum/core/client";
 
 export function mayWrite(request: Message): boolean {
   if (request.kind === "transact") return request.operations.some(isWrite);
+  if (request.kind === "client-query") return isBulk(request.action);
   const { kind } = request;
   return kind === "put" || kind === "client-puts" || kind === "delete-subscription" || changesBucket(request);
 }

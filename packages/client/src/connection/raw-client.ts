@@ -60,6 +60,8 @@ import type {
   EntryPage,
   FindPage,
   FindQuery,
+  QueryPage,
+  QueryRequest,
   KeyQuery,
   RangePage,
   RangeQuery,
@@ -331,6 +333,30 @@ export class RawClient<Session extends Channel = ClientSession> implements Trans
     const partition = key === undefined ? ANY_PARTITION : this.keyOf(bucket, { key, sort: "" }, options).partition;
     const accept = (answer: Message): FindPage | undefined =>
       answer.kind === "client-find-said" ? findPageOf(answer.items, answer.cursor || null) : countedPageOf(answer);
+    return await this.session.ask({ message, partition, isRepeatable: true, accept }, options);
+  }
+
+  async query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    const { action, key, prefix, body, limit = 0, r, cursor = "", declared } = request;
+    const { writer } = this.session;
+    const message = {
+      kind: "client-query",
+      bucket: checked(bucket),
+      action,
+      key,
+      prefix,
+      body,
+      limit,
+      r,
+      cursor,
+      declared,
+      writer,
+    } as const;
+    const partition = key === undefined ? ANY_PARTITION : this.keyOf(bucket, { key, sort: "" }, request).partition;
+    const accept = (answer: Message): QueryPage | undefined =>
+      answer.kind === "client-query-said"
+        ? { ...findPageOf(answer.items, answer.cursor || null), summary: answer.summary }
+        : undefined;
     return await this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 

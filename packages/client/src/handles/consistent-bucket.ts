@@ -6,7 +6,6 @@ import { withVersionCondition } from "../options/conditions.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
-import { checkQuery, findList, findOf } from "../calls/find.js";
 import { tell } from "../calls/found.js";
 import { collectionOf, scopedTo } from "../calls/items.js";
 import { ownTypeOf } from "../options/kept.js";
@@ -17,23 +16,14 @@ import type { BatchOutcomes, GetOutcome } from "../calls/many.js";
 import { checkOptions } from "../options/option-check.js";
 import type { CallOptions, CursorOptions, KeysOptions, UnreadableOptions } from "../options/buckets.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../kinds/plain/patch.js";
-import {
-  entriesOf,
-  listing,
-  rangeList,
-  rangeOf,
-  type Listed,
-  type Listing,
-  type Sorted,
-} from "../calls/value-lists.js";
+import { entriesOf, listing, rangeOf, type Listed, type Listing, type Sorted } from "../calls/value-lists.js";
 import { liveOf, type Live, type LiveOptions } from "../calls/live.js";
 import type { LiveScope } from "../calls/live-scopes.js";
-import { countOf, type CountOptions } from "../calls/count.js";
 import { subscribeTo, unsubscribeFrom, type ChangeHandler, type SubscribeOptions } from "../calls/subscribe.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
 import { JSON_TYPE } from "../values/codecs/json-codec.js";
 import { KvorumError } from "../base/errors.js";
-import { copyOfKey, shownKey, type Key } from "../base/key.js";
+import { copyOfKey, shownKey, type ItemKey, type Key } from "../base/key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../base/waits/deadline.js";
 import type { ConsistentCollection } from "./consistent-collection.js";
@@ -42,7 +32,6 @@ import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
   ConsistentEntry,
-  ConsistentFindOptions,
   ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentPutOutcome,
@@ -54,6 +43,8 @@ import type {
 } from "../options/consistent.js";
 import { Registers, versioned, versionWritten } from "../kinds/registers/registers.js";
 import { RegisterRequests } from "../kinds/registers/update-requests.js";
+import { querySourceOf } from "../queries/of-registers.js";
+import { Queries } from "../queries/queries.js";
 import { Update } from "../calls/updating/update.js";
 import type { UpdateLines } from "../calls/updating/update-line.js";
 
@@ -66,7 +57,11 @@ const NO_BYTES = new Uint8Array();
  * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes accept besides
  * `T`: the input type of a schema.
  */
-export class ConsistentBucket<T, In = never, Index extends string = string> {
+export class ConsistentBucket<T, In = never, Index extends string = string> extends Queries<
+  T,
+  Index,
+  { found: Versioned<T>; names: ItemKey; options: object; range: object }
+> {
   static {
     markRaw(this);
   }
@@ -78,6 +73,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /** @internal */
   constructor(registers: Registers<T>, lines: UpdateLines) {
+    super(querySourceOf(registers as Registers<unknown>, lines));
     this.name = registers.name;
     this.registers = registers;
     this.#lines = lines;
@@ -274,56 +270,6 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     yield* entriesOf(this.registers.sourceFor(each), each);
   }
 
-  /**
-   * Lists the JSON values that match in one of the bucket's secondary indexes, like `Documents.find`. The list shows
-   * each write that was acknowledged before the list began. But it is not a snapshot: a value that changes meanwhile
-   * may be missing, or appear twice. So you cannot use it to keep a field unique: use a transaction for that.
-   */
-  find(index: Index, options: ConsistentFindOptions<bigint> = {}): Listing<Listed<Versioned<T>> & WithCursor> {
-    return listing(this.#find(index, undefined, options));
-  }
-
-  async *#find<Names>(
-    index: string,
-    key: string | undefined,
-    options: ConsistentFindOptions<bigint>,
-  ): AsyncGenerator<Versioned<T> & Names & WithCursor, void> {
-    checkQuery("find", index, options);
-    const each = await this.registers.listing("consistent find", options, key === undefined ? undefined : true);
-    yield* findOf<Versioned<T>, Names>(this.registers.sourceFor(each), index, key, each);
-  }
-
-  /**
-   * Counts the values that {@link find} would list, without fetching them. Values that the list would skip as
-   * unreadable are counted too.
-   */
-  count(index: Index, options: CountOptions<ConsistentFindOptions<bigint>> = {}): Promise<number> {
-    return this.#count(index, undefined, options);
-  }
-
-  /**
-   * Counts the matches in `index`: in the whole bucket, or in the collection `key` if that is given. Without an index,
-   * it counts a range of that collection's items.
-   */
-  async #count(
-    index: string | undefined,
-    key: string | undefined,
-    options: ConsistentFindOptions<bigint>,
-  ): Promise<number> {
-    const isRange = index === undefined && key !== undefined;
-    if (!isRange) checkQuery("count", index, options);
-    const each = await this.registers.listing(
-      isRange ? "consistent range" : "consistent count",
-      options,
-      key === undefined ? undefined : true,
-    );
-    const source = this.registers.sourceFor(each);
-    return await countOf(
-      isRange ? rangeList(source, key, each as ConsistentRangeOptions) : findList(source, index as string, key, each),
-      each,
-    );
-  }
-
   async *#range(key: string, options: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void> {
     const each = await this.registers.listing("consistent range", options, true);
     yield* rangeOf(this.registers.sourceFor(each), key, each);
@@ -418,17 +364,13 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
    */
   collection(key: string): ConsistentCollection<T, In, Index> {
     const { registers } = this;
-    // If a JavaScript program passes an undefined `key` by mistake, use the empty key instead. Otherwise a `find` or a
-    // `watch` of this collection would cover the whole bucket.
+    // If a JavaScript program passes an undefined `key` by mistake, use the empty key instead. Otherwise a live
+    // query of this collection would cover the whole bucket.
     const scope = { key: key ?? "" };
     return collectionOf<ConsistentCollection<T, In>>(this, key, {
       registers,
       range: (options = {}) => listing(this.#range(key, options)),
-      find: (index, options = {}) => listing(this.#find(index, scope.key, options)),
-      count: (first?: string | object, options: object = {}) =>
-        typeof first === "string"
-          ? this.#count(first, scope.key, options)
-          : this.#count(undefined, scope.key, first ?? {}),
+      ...this.queriesOf(key),
       // `collectionOf` would provide these three methods too, but they must know that they are called on a collection.
       // The client's first call on a strongly consistent bucket creates that bucket if necessary, and a call on a
       // collection must create it as an ordered one, because only those have collections.

@@ -2,19 +2,17 @@
  * The type of a consistent bucket's collections: the items of one key in an ordered bucket. calls/items.ts implements
  * it.
  */
-import type { CountOptions } from "../calls/count.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import type { ItemChanges, OfItem } from "../calls/items.js";
 import type { BatchOutcomes, GetOutcome } from "../calls/many.js";
 import type { CallOptions } from "../options/buckets.js";
 import type { MergePatch, Operations } from "../kinds/plain/patch.js";
-import type { Listed, Listing, Sorted } from "../calls/value-lists.js";
+import type { Listing, Sorted } from "../calls/value-lists.js";
 import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
   ConsistentEntry,
-  ConsistentFindOptions,
   ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentPutOutcome,
@@ -24,6 +22,9 @@ import type {
   Versioned,
   VersionWritten,
 } from "../options/consistent.js";
+import type { ItemKey } from "../base/key.js";
+import type { SortRange } from "../queries/options.js";
+import type { QueryCalls } from "../queries/queries.js";
 import type { Registers } from "../kinds/registers/registers.js";
 
 /**
@@ -72,24 +73,11 @@ export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<stri
  * expiry.
  */
 export interface ConsistentCollection<T, In = never, Index extends string = string>
-  extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
+  extends
+    ConsistentItems<T, In>,
+    ItemChanges<Versioned<T>>,
+    QueryCalls<T, Index, { found: Versioned<T>; names: Sorted<ItemKey>; options: object; range: SortRange }> {
   range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
-  /**
-   * Lists this collection's items that match in a secondary index, like `ConsistentBucket.find`. The index must be
-   * declared with `local: true`, which indexes each collection separately. So the call asks only the replicas of the
-   * collection's key.
-   */
-  find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
-  /**
-   * Counts the items that `range` would list, without fetching them. Values that the list would skip as unreadable are
-   * counted too.
-   */
-  count(options?: CountOptions<ConsistentRangeOptions>): Promise<number>;
-  /**
-   * Counts the items that `find` would list, without fetching them. Values that the list would skip as unreadable are
-   * counted too.
-   */
-  count(index: Index, options?: CountOptions<ConsistentFindOptions<bigint>>): Promise<number>;
   getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
   putMany(
     entries: Iterable<OfItem<ConsistentEntry<T | In>>>,

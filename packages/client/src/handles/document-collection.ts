@@ -1,5 +1,4 @@
 /** The type of a collection of documents: those of one key in an ordered bucket. calls/items.ts implements it. */
-import type { CountOptions } from "../calls/count.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import type { Written } from "../calls/found.js";
@@ -12,10 +11,12 @@ import type {
   RangeOptions,
   ReadOptions,
   DeleteOptions,
-  FindOptions,
 } from "../options/buckets.js";
 import type { MergePatch, Operations } from "../kinds/plain/patch.js";
-import type { Listed, Listing, Sorted } from "../calls/value-lists.js";
+import type { Listing, Sorted } from "../calls/value-lists.js";
+import type { ItemKey } from "../base/key.js";
+import type { SortRange } from "../queries/options.js";
+import type { QueryCalls } from "../queries/queries.js";
 import type { Answers } from "../base/results/question.js";
 import type { Editor, EditorOptions } from "../editing/editor.js";
 import type { ListEditor } from "../editing/list-editor.js";
@@ -67,7 +68,14 @@ export interface DocumentCollection<
   In = never,
   Index extends string = string,
 >
-  extends DocumentCalls<string, T, Missing, In>, ItemChanges<Document<T>> {
+  extends
+    DocumentCalls<string, T, Missing, In>,
+    ItemChanges<Document<T>>,
+    QueryCalls<
+      T,
+      Index,
+      { found: Document<T>; names: Sorted<ItemKey>; options: Pick<ReadOptions, "r">; range: SortRange }
+    > {
   readonly key: string;
   /**
    * Lists documents in the order of their sort keys' UTF-8 bytes. The list is not a snapshot: a document that is
@@ -76,26 +84,10 @@ export interface DocumentCollection<
    */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /**
-   * Lists this collection's documents that match in a secondary index, like `Documents.find`. The index must be
-   * declared with `local: true`, which indexes each collection separately. So the call asks only the replicas of the
-   * collection's key.
-   */
-  find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
-  /**
    * Opens an editor for the whole collection: an object that holds its documents for a user interface. The user's
    * changes show in the editor at once, are saved in the background, and are merged with those of others.
    */
   editAll(options?: EditorOptions): ListEditor<T>;
-  /**
-   * Counts the items that `range` would list, without fetching them. Values that the list would skip as unreadable are
-   * counted too.
-   */
-  count(options?: CountOptions<RangeOptions<T>>): Promise<number>;
-  /**
-   * Counts the items that `find` would list, without fetching them. Values that the list would skip as unreadable are
-   * counted too.
-   */
-  count(index: Index, options?: CountOptions<FindOptions<bigint>>): Promise<number>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(
     entries: Iterable<OfItem<Entry<T | In> & BaseOption>>,

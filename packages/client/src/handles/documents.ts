@@ -9,7 +9,6 @@ import { putEach, runBatch } from "../kinds/plain/bulk-calls.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
-import { checkQuery, findList, findOf } from "../calls/find.js";
 import { tell, type Written } from "../calls/found.js";
 import { collectionOf } from "../calls/items.js";
 import { copyOfOptions, taken } from "../options/known-options.js";
@@ -18,14 +17,7 @@ import type { Live, LiveOptions } from "../calls/live.js";
 import { forEachKey } from "../calls/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../calls/many.js";
 import { checkOptions } from "../options/option-check.js";
-import type {
-  BatchOptions,
-  CallOptions,
-  KeysOptions,
-  ListOptions,
-  PatchOptions,
-  FindOptions,
-} from "../options/buckets.js";
+import type { BatchOptions, CallOptions, KeysOptions, ListOptions, PatchOptions } from "../options/buckets.js";
 import type {
   CursorOptions,
   PutOptions,
@@ -36,17 +28,7 @@ import type {
 } from "../options/buckets.js";
 import type { MergePatch, Operations } from "../kinds/plain/patch.js";
 import { UnreadableItems } from "../calls/unreadable.js";
-import {
-  entriesOf,
-  listing,
-  rangeList,
-  rangeOf,
-  type Listed,
-  type Listing,
-  type Sorted,
-  type ValueSource,
-} from "../calls/value-lists.js";
-import { countOf, type CountOptions } from "../calls/count.js";
+import { entriesOf, listing, rangeOf, type Listed, type Listing, type Sorted } from "../calls/value-lists.js";
 import { subscribeTo, type ChangeHandler, type SubscribeOptions } from "../calls/subscribe.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
 import { copyOfKey, itemKeyOf, itemOf, shownKey, type ItemKey, type Key } from "../base/key.js";
@@ -71,6 +53,8 @@ import type {
   SaveOptions,
 } from "../options/documents.js";
 import { DocumentSteps } from "../kinds/documents/steps.js";
+import { querySourceOf, valuesOf } from "../queries/of-documents.js";
+import { Queries } from "../queries/queries.js";
 import { writeBackLater } from "../kinds/documents/write-backs.js";
 import { DocumentRequests } from "../kinds/documents/update-requests.js";
 
@@ -84,7 +68,12 @@ import { DocumentRequests } from "../kinds/documents/update-requests.js";
  * - `In`: what writes accept besides `T`, which is the input type of a schema.
  * - `Index`: the index names that `find` accepts.
  */
-export class Documents<T, out Missing extends undefined = undefined, In = never, Index extends string = string> {
+export class Documents<
+  T,
+  out Missing extends undefined = undefined,
+  In = never,
+  Index extends string = string,
+> extends Queries<T, Index, { found: Document<T>; names: ItemKey; options: Pick<ReadOptions, "r">; range: object }> {
   static {
     markRaw(this);
   }
@@ -100,6 +89,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   /** @internal */
   constructor(bucket: Bucket<T>, steps: DocumentSteps<T>, lines: UpdateLines) {
+    super(querySourceOf(steps as DocumentSteps<unknown>, lines));
     this.name = bucket.name;
     this.bucket = bucket;
     this.#steps = steps;
@@ -277,26 +267,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     options: KeysOptions & CursorOptions & UnreadableOptions,
   ): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.entries", options));
-    yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
-  }
-
-  /**
-   * Lists the documents whose merged value matches in a secondary index, which you declare with
-   * `kv.documents(name, { indexes })`. They come in the order of the index, and then by key and sort key. The list is
-   * not a snapshot. While the index is being built, each page is retried until its timeout.
-   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the index is still being built after that
-   * timeout, ValidationError if the options don't suit the index.
-   */
-  find(index: Index, options: FindOptions<bigint> = {}): Listing<Listed<Document<T>> & WithCursor> {
-    return listing(this.#find(index, undefined, options));
-  }
-
-  /**
-   * Counts the documents that {@link find} would list, without fetching them. Values that the list would skip as
-   * unreadable are counted too.
-   */
-  count(index: Index, options: CountOptions<FindOptions<bigint>> = {}): Promise<number> {
-    return this.#count(index, undefined, options);
+    yield* entriesOf(valuesOf(this.#steps, options), { timeout: this.#steps.options.timeout, ...options });
   }
 
   /**
@@ -325,7 +296,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
     checkOptions(taken("documents.watch", options));
-    yield* watchOf(this.#sourceFor(options, true), options);
+    yield* watchOf(valuesOf(this.#steps, options, true), options);
   }
 
   /**
@@ -334,7 +305,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    */
   async subscribe(name: string, handler: ChangeHandler<Document<T>>, options: SubscribeOptions = {}): Promise<void> {
     checkOptions(taken("documents.subscribe", options));
-    await subscribeTo(this.#sourceFor({}, true), name, handler, options);
+    await subscribeTo(valuesOf(this.#steps, {}, true), name, handler, options);
   }
 
   /**
@@ -373,63 +344,14 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
         return new ListEditor<T>(this.#steps, key, options);
       },
       range: (options = {}) => listing(this.#range(key, options)),
-      // If a JavaScript program passes an undefined `key` by mistake, use the empty key, which is rejected as invalid.
-      // With an undefined key, `find` would silently search the whole bucket.
-      find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),
-      count: (first?: string | object, options: object = {}) =>
-        typeof first === "string" ? this.#count(first, key ?? "", options) : this.#count(undefined, key, first ?? {}),
+      ...this.queriesOf(key),
     });
-  }
-
-  /**
-   * Counts the matches in `index`: in the whole bucket, or in the collection `key` if that is given. Without an index,
-   * it counts a range of that collection's items.
-   */
-  async #count(index: string | undefined, key: string | undefined, options: FindOptions<bigint>): Promise<number> {
-    const isRange = index === undefined && key !== undefined;
-    if (!isRange) checkQuery("count", index, options);
-    options = copyOfOptions(isRange ? "count" : "documents.count", options);
-    checkOptions(taken(isRange ? "count" : "documents.count", options));
-    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
-    const source = this.#sourceFor(options);
-    const each = { ...options, timeout, r };
-    return await countOf(
-      isRange ? rangeList(source, key, each as RangeOptions<T>) : findList(source, index as string, key, each),
-      each,
-    );
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.range", options));
     const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
-    yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
-  }
-
-  async *#find<Names>(
-    index: string,
-    key: string | undefined,
-    options: FindOptions<bigint>,
-  ): AsyncGenerator<Document<T> & Names & WithCursor, void> {
-    checkQuery("find", index, options);
-    options = copyOfOptions("documents.find", options);
-    checkOptions(taken("documents.find", options));
-    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
-    yield* findOf<Document<T>, Names>(this.#sourceFor(options), index, key, { ...options, timeout, r });
-  }
-
-  /** `isOfEvents`: every watcher gets the same versions, so they leave the write-back to the writer and to readers. */
-  #sourceFor(options: CallOptions, isOfEvents = false): ValueSource<Document<T>> {
-    const steps = this.#steps;
-    const { name: bucket, transport } = steps;
-    return {
-      bucket,
-      transport,
-      consistent: false,
-      foundOf(key, read) {
-        if (!isOfEvents) writeBackLater(steps, key, read);
-        return steps.foundOf(read, steps.deadline(options));
-      },
-    };
+    yield* rangeOf(valuesOf(this.#steps, options), key, { ...options, timeout, r });
   }
 
   #paced(): Documents<T, undefined, In> {

@@ -23,6 +23,12 @@ const CONDITIONAL = [...CALL, "explain", "idempotencyKey", "ifVersion"] as const
 const LIST = [...CALL, "prefix", "pageSize", "limit"] as const;
 const VALUES = [...LIST, "cursor", "onUnreadable"] as const;
 const COUNT = [...CALL, "prefix", "limit", "start", "end", "reverse"] as const;
+const FILTER = ["where", "search", "scan"] as const;
+const FIND = [...VALUES, "equal", "start", "end", "reverse", ...FILTER, "orderBy", "fields"] as const;
+const GROUPS = [...COUNT, "equal", ...FILTER, "orderBy", "groupBy", "sum"] as const;
+const EXPLAIN = [...FIND, "groupBy", "sum"] as const;
+const BULK = [...CALL, "prefix", ...FILTER, "all", "idempotencyKey", "onProgress", "dryRun"] as const;
+const BACKFILL = [...CALL, "prefix", "onProgress"] as const;
 const SUBSCRIBE = ["signal", "key", "prefix", "from", "concurrency", "keep", "onError", "onReady"] as const;
 const DEFAULTS = ["timeout", "hedge", "resolve"] as const;
 /** The options that `kv.documents`, `kv.bucket` and `kv.consistentBucket` all take. */
@@ -47,8 +53,18 @@ export const CALLS = {
   "consistent subscribe": SUBSCRIBE,
   unsubscribe: CALL,
   count: [...COUNT, "r"],
-  "documents.count": [...COUNT, "equal", "r"],
-  "consistent count": [...COUNT, "equal"],
+  "documents.count": [...GROUPS, "r"],
+  "consistent count": GROUPS,
+  "documents.explain": [...EXPLAIN, "r"],
+  "consistent explain": EXPLAIN,
+  "documents.patchWhere": [...BULK, "mergePatch", "r"],
+  "consistent patchWhere": [...BULK, "mergePatch"],
+  "documents.deleteWhere": [...BULK, "purge", "r"],
+  "consistent deleteWhere": [...BULK, "purge"],
+  "documents.backfill": BACKFILL,
+  "consistent backfill": BACKFILL,
+  "documents.indexes": [...CALL, "wait"],
+  "consistent indexes": [...CALL, "wait"],
   live: ["signal", "key", "prefix", "also"],
   conflicts: [...CALL, "limit", "onUnreadable"],
   bucket: [...OPEN, "r", "w", "sloppy", "codec", "resolve", "merge"],
@@ -62,7 +78,7 @@ export const CALLS = {
   "documents.touch": [...CALL, "explain", "r", "w", "sloppy"],
   "documents.entries": VALUES,
   "documents.range": [...VALUES, "start", "end", "reverse", "r"],
-  "documents.find": [...VALUES, "equal", "start", "end", "reverse", "r"],
+  "documents.find": [...FIND, "r"],
   "documents.watch": ["signal", "key", "prefix", "cursor"],
   "documents.edit": ["onChange", "delay"],
   "documents.editAll": ["onChange", "delay"],
@@ -75,7 +91,7 @@ export const CALLS = {
   "consistent patch": [...CONDITIONAL, "ttl", "expires", "mergePatch", "ifExists"],
   "consistent entries": VALUES,
   "consistent range": [...VALUES, "start", "end", "reverse"],
-  "consistent find": [...VALUES, "equal", "start", "end", "reverse"],
+  "consistent find": FIND,
   "consistent batch": CALL,
   transaction: CALL,
   "tx.get": [],

@@ -55,6 +55,8 @@ function adviceFor(call: string, name: string, list: readonly string[]): string 
   const elsewhere = list.includes("schema") ? adviceAtOpening(name, list) : undefined;
   if (elsewhere !== undefined) return elsewhere;
   if (name === "key" && list.includes("cursor")) return "; collection(key) has the items of one key";
+  if (list.includes("where") && meantBy(name, list) === undefined)
+    return `; conditions belong in where, as in { where: { ${name}: … } }`;
   const others = Object.entries<readonly string[]>(CALLS).flatMap(([other, its]) =>
     its.includes(name) && kindOf(other) === kindOf(call) ? `${other}()` : [],
   );

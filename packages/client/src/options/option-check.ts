@@ -71,6 +71,12 @@ const OWN = {
   mergePatch: isFlag,
   ifExists: isFlag,
   purge: isFlag,
+  scan: isFlag,
+  all: isFlag,
+  dryRun: isFlag,
+  onProgress: isCallback,
+  wait: (value) =>
+    isNumber(msOf(value, "wait"), 0, Infinity) ? undefined : `wait is a duration such as "10m", not ${shown(value)}`,
   start: isText,
   end: isText,
   reverse: isFlag,
@@ -108,11 +114,17 @@ type CheckedInUse =
   | "context"
   | "cursor"
   | "equal"
+  | "fields"
+  | "groupBy"
   | "initial"
   | "key"
   | "migrate"
+  | "orderBy"
   | "schema"
-  | "tls";
+  | "search"
+  | "sum"
+  | "tls"
+  | "where";
 
 export type OptionName = keyof typeof SHARED | keyof typeof OWN | CheckedInUse;
 

@@ -26,6 +26,8 @@ import type {
   EntryPage,
   FindPage,
   FindQuery,
+  QueryPage,
+  QueryRequest,
   KeyQuery,
   RangePage,
   RangeQuery,
@@ -107,6 +109,10 @@ export class TransportAround implements Transport {
 
   find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     return this.inner.find(bucket, query, options);
+  }
+
+  query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    return this.inner.query(bucket, request, options);
   }
 
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

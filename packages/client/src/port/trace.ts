@@ -16,7 +16,17 @@ import type {
 } from "./request-options.js";
 import type { QuorumReport, ReadResult } from "../base/results/read-result.js";
 import { TransportAround } from "./around.js";
-import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
+import type {
+  ConflictQuery,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  QueryPage,
+  QueryRequest,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+} from "./transport.js";
 
 /**
  * Name of the tracing channel. Node's `tracingChannel` derives the names of its events: `tracing:kvorum.request:start`,
@@ -38,6 +48,7 @@ export interface RequestTrace {
     | "list-entries"
     | "range"
     | "find"
+    | "query"
     | "list-conflicts"
     | "bucket-config"
     | "set-bucket-config"
@@ -114,6 +125,11 @@ export class TracedTransport extends TransportAround {
 
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     return watched("find", bucket, (trace) => this.inner.find(bucket, query, withTrace(options, trace)), query.key);
+  }
+
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    const run: Traced<QueryPage> = (trace) => this.inner.query(bucket, request, withTrace(options, trace));
+    return watched("query", bucket, run, request.key);
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

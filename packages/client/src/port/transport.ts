@@ -10,6 +10,7 @@ import type {
   KeyPage,
   Operation,
   Primitives,
+  QueryRequest as NodeQueryRequest,
   SubscriptionRequest,
   SubscriptionSaid,
   Transacted,
@@ -81,6 +82,18 @@ export interface FindPage {
   readonly cursor: string | null;
 }
 
+export interface QueryRequest extends Omit<NodeQueryRequest, "bucket" | "w" | "idempotencyKey" | "writer" | "asker"> {
+  /** The index that the query names in its body, if any. */
+  readonly index?: string | undefined;
+  /** Whether the bucket is strongly consistent, which decides the owners of `key`. */
+  readonly consistent: boolean;
+}
+
+export interface QueryPage extends Omit<FindPage, "count"> {
+  /** A JSON object with all results other than whole items. */
+  readonly summary: string;
+}
+
 export interface EntryPage {
   readonly entries: readonly (ItemKey & { readonly read: ReadResult })[];
   readonly cursor: string | null;
@@ -145,6 +158,8 @@ export interface Transport {
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
   range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage>;
   find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage>;
+  /** Sends one request of a query with a filter. A step of a bulk change is safe to repeat. */
+  query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig>;

@@ -35,6 +35,8 @@ import type {
   EntryPage,
   FindPage,
   FindQuery,
+  QueryPage,
+  QueryRequest,
   KeyQuery,
   RangePage,
   WorkPage,
@@ -144,6 +146,14 @@ export class FaultyTransport extends TransportAround {
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     return this.#run("list", [query.key === undefined ? { bucket } : { bucket, key: query.key }], options, () =>
       this.inner.find(bucket, query, options),
+    );
+  }
+
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    const { key, action } = request;
+    const operation = action === "patch" ? "put" : action === "delete" ? action : "list";
+    return this.#run(operation, [key === undefined ? { bucket } : { bucket, key }], options, () =>
+      this.inner.query(bucket, request, options),
     );
   }
 

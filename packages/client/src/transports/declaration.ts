@@ -16,16 +16,17 @@ import { KvorumError, ValidationError } from "../base/errors.js";
 import type { Transport } from "../port/transport.js";
 import type { Deadline } from "../base/waits/deadline.js";
 import { disputesOf, type Dispute } from "./disputed-rules.js";
-import { BucketKinds, isForbidden, unlessForbidden } from "./kinds.js";
+import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "./kinds.js";
 import type { BucketModel } from "../port/user-options.js";
 
 type Model = { readonly [S in keyof BucketModel]-?: NonNullable<BucketModel[S]> };
 
 /**
  * What a call needs of the merge rules and indexes that the program has declared in the options with which it opened
- * the bucket: a read needs nothing, a write needs the merge rules, and a find needs its index.
+ * the bucket: a read needs nothing, a write needs the merge rules and the unique indexes, and a query needs the index
+ * that it names, or else all of them.
  */
-export type Need = "read" | "write" | { readonly index: string };
+export type Need = "read" | "write" | { readonly index: string | undefined };
 
 /**
  * The merge rules and indexes that a program has declared, in the options `merge` and `indexes`, for all buckets of one
@@ -47,6 +48,12 @@ export class Declarations {
     const { merge = {}, indexes = {}, ordered, consistent } = options;
     const problem = bucketChangeProblem({ merge, indexes });
     if (problem !== undefined) throw new ValidationError("bad-parameter", `the bucket ${bucket}: ${problem}`);
+    const [unique] = consistent ? [] : indexesFor(indexes, "write");
+    if (unique !== undefined)
+      throw new ValidationError(
+        "bad-parameter",
+        `the index ${unique} is unique, which needs kv.consistentBucket(): the bucket ${bucket} would accept a value on both sides of a partition`,
+      );
     if (namesIn({ merge, indexes }).length === 0) return undefined;
     const all = this.#byBucket.get(bucket) ?? new Map<string, Declaration>();
     const name = JSON.stringify([merge, indexes, ordered, consistent]);
@@ -84,6 +91,7 @@ export class Declaration extends BucketKinds {
    * the first read. If `deletions()` is now higher, the settings must be checked again.
    */
   #life = -1;
+  #mayBeDeleted = false;
   /**
    * The error that kept the client from adding the declared rules and indexes that the bucket lacks, such as a missing
    * permission. It is set only for a permanent error, and each call that needs one of those rules or indexes then tries
@@ -112,7 +120,7 @@ export class Declaration extends BucketKinds {
    */
   isReady(need: Need): boolean {
     if (need === "read") return this.#life >= 0;
-    return this.#life === this.deletions() && this.#obstacle(need) === undefined;
+    return this.#life === this.deletions() && !this.#mayBeDeleted && this.#obstacle(need) === undefined;
   }
 
   /**
@@ -145,14 +153,28 @@ export class Declaration extends BucketKinds {
     this.disputes = disputesOf(this.bucket, this.model.merge, settings);
   }
 
+  /**
+   * A strongly consistent bucket refuses a write with `kind-fixed` after its deletion. The client then creates it again,
+   * and must add its unique indexes before it repeats the write.
+   */
+  noteFailure(error: unknown): void {
+    if (this.model.consistent && isOtherKind(error)) this.#mayBeDeleted = this.expects("write");
+  }
+
   #obstacle(need: Need): KvorumError | undefined {
     if (need === "read") return undefined;
     const refusal = this.#refusal;
     const config = this.#config;
     if (refusal !== undefined && namesIn(partsIn(this.model, config, false), need).length > 0)
       return new KvorumError(refusal.code, refusal.message);
-    const mismatch =
-      need !== "write" && indexMismatch(need.index, indexText(this.model.indexes, need.index), config?.indexes);
+    // Which indexes a bucket has changes no result of a query that names none, unless it searches for words.
+    const { indexes } = this.model;
+    const isDecisive = (name: string): boolean =>
+      need === "write" || need.index !== undefined || indexes[name]?.words !== undefined;
+    const mismatch = indexesFor(indexes, need)
+      .filter(isDecisive)
+      .map((name) => indexMismatch(name, indexText(indexes, name), config?.indexes))
+      .find(Boolean);
     return mismatch ? new ValidationError("bad-parameter", mismatch) : undefined;
   }
 
@@ -189,6 +211,7 @@ export class Declaration extends BucketKinds {
     }
     this.#config = config;
     this.#life = life;
+    this.#mayBeDeleted = false;
     this.#refusal = refusal;
     if (config !== undefined) this.see(config);
     // A linked bucket takes its rules from the other site. Without a rule, concurrent changes show as a conflict.
@@ -213,6 +236,12 @@ function partsIn({ merge, indexes }: Model, config: BucketConfig | undefined, ha
 /** Describes each rule and index in words, for messages. With `need`, it lists only those that such a call needs. */
 function namesIn({ merge, indexes }: Model, need?: Exclude<Need, "read">): string[] {
   const rules = typeof need === "object" ? [] : Object.keys(merge);
-  const named = Object.keys(indexes).filter((name) => need === undefined || (need !== "write" && name === need.index));
+  const named = need === undefined ? Object.keys(indexes) : indexesFor(indexes, need);
   return [...rules.map((path) => `the merge rule for ${path}`), ...named.map((name) => `the index ${name}`)];
+}
+
+function indexesFor(indexes: Model["indexes"], need: Exclude<Need, "read">): string[] {
+  return Object.keys(indexes).filter((name) =>
+    need === "write" ? indexes[name]?.unique === true : name === (need.index ?? name),
+  );
 }

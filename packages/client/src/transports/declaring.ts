@@ -6,6 +6,7 @@
 import {
   applyPatch,
   indexText,
+  isBulk,
   parseJson,
   parsePatch,
   showDocument,
@@ -23,7 +24,7 @@ import type { ReadResult } from "../base/results/read-result.js";
 import type { CallOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
 import { now } from "../base/waits/time.js";
 import { PreparingTransport } from "./preparing.js";
-import type { FindPage, FindQuery, Transport } from "../port/transport.js";
+import type { FindPage, FindQuery, QueryPage, QueryRequest, Transport } from "../port/transport.js";
 
 /**
  * If a response suggests that someone else has deleted the bucket, the client adds the merge rules that the program has
@@ -102,6 +103,15 @@ export class DeclaringTransport extends PreparingTransport {
     return this.run({ index }, bucket, options, (each) => this.inner.find(bucket, { ...query, declared }, each));
   }
 
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    const { index, action } = request;
+    const declared = index === undefined ? undefined : indexText(this.declaration.model.indexes, index);
+    const send = (each: CallOptions): Promise<QueryPage> => this.inner.query(bucket, { ...request, declared }, each);
+    return this.run({ index }, bucket, options, (each) =>
+      isBulk(action) ? this.run("write", bucket, each, send) : send(each),
+    );
+  }
+
   protected run<O extends CallOptions, R>(
     need: Need,
     _: string,
@@ -125,10 +135,11 @@ export class DeclaringTransport extends PreparingTransport {
         return this.#restore(need, options).then(() => result);
       },
       async (error: unknown) => {
-        // Members use the two error codes below for an increment whose merge rule is missing, and for a find whose
+        // Members use the error codes below for an increment whose merge rule is missing, and for a query whose
         // index is missing. The bucket may have been deleted, or the member may have learned of the new settings a
         // moment too late. So add what the program has declared again, and if the bucket then has it, retry once.
-        const code = need === "write" ? "bad-parameter" : "not-found";
+        const code = need === "write" ? "bad-parameter" : need.index === undefined ? "needs-index" : "not-found";
+        this.declaration.noteFailure(error);
         const mayLack = error instanceof KvorumError && error.code === code && error.effect === "none";
         if (mayLack && (await this.#restore(need, options))) return send(options);
         throw error;

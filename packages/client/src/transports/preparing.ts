@@ -2,7 +2,7 @@
  * The base class of transports that may delay a request until some preparation is done, such as giving the bucket the
  * settings that the program has opened it with.
  */
-import type { KeyPage, SubscriptionRequest, WatchQuery } from "@kvorum/core/client";
+import { isBulk, type KeyPage, type SubscriptionRequest, type WatchQuery } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
 import type { ReadResult } from "../base/results/read-result.js";
 import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
@@ -13,6 +13,8 @@ import type {
   EntryPage,
   FindPage,
   FindQuery,
+  QueryPage,
+  QueryRequest,
   KeyQuery,
   RangePage,
   RangeQuery,
@@ -54,6 +56,12 @@ export abstract class PreparingTransport extends TransportAround {
 
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     return this.run("read", bucket, options, (each) => this.inner.find(bucket, query, each));
+  }
+
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    return this.run(isBulk(request.action) ? "write" : "read", bucket, options, (each) =>
+      this.inner.query(bucket, request, each),
+    );
   }
 
   protected abstract run<O extends CallOptions, R>(

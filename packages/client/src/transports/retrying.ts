@@ -5,7 +5,7 @@
  * exceptions, such as a network partition.
  */
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
-import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
+import { isBulk, isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../connection/client-session.js";
 import { failureReasonOf, KvorumError, OverloadedError, TimeoutError, type Wait } from "../base/errors.js";
 import type { Key } from "../base/key.js";
@@ -29,6 +29,8 @@ import type {
   EntryPage,
   FindPage,
   FindQuery,
+  QueryPage,
+  QueryRequest,
   KeyQuery,
   RangePage,
   RangeQuery,
@@ -145,6 +147,12 @@ export class RetryingTransport extends TransportAround {
 
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     return this.#run("read", options, (each) => this.inner.find(bucket, query, each));
+  }
+
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    return this.#run(isBulk(request.action) ? "write" : "read", options, (each) =>
+      this.inner.query(bucket, request, each),
+    );
   }
 
   override listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage> {

@@ -5,7 +5,16 @@ import type { CallOptions, GetOptions, TransactOptions } from "../port/request-o
 import type { ReadResult } from "../base/results/read-result.js";
 import { isTracking, tracked } from "../base/waits/read-tracking.js";
 import { TransportAround } from "../port/around.js";
-import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "../port/transport.js";
+import type {
+  EntryPage,
+  FindPage,
+  FindQuery,
+  QueryPage,
+  QueryRequest,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+} from "../port/transport.js";
 
 export class TrackingTransport extends TransportAround {
   /** The read that begins an update (it has `lostForMs`) is not reported, because updates from other code may share it. */
@@ -32,6 +41,14 @@ export class TrackingTransport extends TransportAround {
 
   override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     return tracked(this.inner.range(bucket, key, query, options), { transport: this, bucket, key });
+  }
+
+  override query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
+    const { action, key, index, prefix } = request;
+    const running = this.inner.query(bucket, request, options);
+    if (action !== "find" && action !== "count") return running;
+    const keys = key !== undefined ? { key } : index === undefined && prefix ? { prefix } : {};
+    return tracked(running, { transport: this, bucket, ...keys });
   }
 
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {

@@ -3,6 +3,7 @@
  * check that every API uses (decision 50).
  */
 import { isTableBucket, quote, type Keys } from "../base/names.js";
+import type { Asker } from "../base/query-action.js";
 import { isWrite, type Operation } from "../base/transaction.js";
 import type { GrantLimits } from "./grant.js";
 
@@ -113,6 +114,12 @@ export function withWriterOf<T extends { readonly writer?: string | undefined }>
   write: T,
 ): T {
   return caller?.writer === undefined ? write : { ...write, writer: caller.writer };
+}
+
+/** What a query of this bucket must know of its caller. */
+export function askerOf(caller: Caller, bucket: string): Asker {
+  const isConfined = refusalOf(caller, ["list", "read"], bucket, { prefix: "" }) !== undefined;
+  return { name: caller.name, isGrant: caller.isGrant === true, isConfined, valueBytesMax: caller.limits?.valueBytes };
 }
 
 export type Refusal = "unauthorized" | "forbidden";

@@ -37,6 +37,8 @@ export const failureCodes = [
   "link-refused",
   "bad-value",
   "subscription-ended",
+  "needs-index",
+  "not-unique",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];

@@ -216,11 +216,23 @@ export const sharedLimits = {
   /** The maximum size of a bucket's merge rules, as JSON. */
   mergeRulesBytesMax: 3072,
   /** The maximum number of secondary indexes per bucket. */
-  indexesMax: 8,
+  indexesMax: 32,
   /** The maximum number of fields per secondary index. */
   indexPathsMax: 4,
   /** The maximum size of a bucket's index definitions as JSON. */
-  indexesBytesMax: 600,
+  indexesBytesMax: 8 * 1024,
+  /** The maximum size of a query as JSON. */
+  queryBytesMax: 64 * 1024,
+  /** The maximum number of conditions in a query's filter. Each value of `$all` and each search term counts as one. */
+  filterConditionsMax: 256,
+  /** The maximum nesting depth of a filter's operators, such as `$or` and `$elemMatch`. */
+  filterDepthMax: 16,
+  /** The maximum number of values in all `$in` and `$nin` lists of a filter. */
+  filterValuesMax: 1_000,
+  /** The maximum number of paths in each of a query's `orderBy`, `fields`, `groupBy` and `sum`. */
+  queryPathsMax: 64,
+  /** The maximum number of values that one item may have in the unique indexes of its bucket. */
+  uniqueValuesMax: 100,
   /**
    * The maximum length of a string in an index query. Documents can contain longer strings, but the index sorts them
    * only by their beginning.
@@ -794,6 +806,12 @@ export const limits = /* @__PURE__ */ (() =>
     pagesWaitingMax: 64,
     /** A page of a range, scan or index query ends with the item that brings it to this size. */
     pageBytesMax: 4 * 1024 * 1024,
+    /** A page of a query ends after it has examined this many items, however few of them match. */
+    examinedMax: 10_000,
+    /** The most items that one step of a bulk change writes for a grant, and counts for against its user's limits. */
+    grantStepItems: 16,
+    /** How long the idempotency key of a bulk change is remembered. */
+    bulkMemoryMs: 30 * 24 * 3_600_000,
     /** The maximum size of a bound in a range query or an index query, including its key. */
     boundBytesMax: 64 * 1024,
     /**

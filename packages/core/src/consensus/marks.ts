@@ -8,7 +8,7 @@ import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.j
 import { WRITE, type Write } from "./functions.js";
 import type { RegisterFunction } from "./operation.js";
 
-const MARK = Uint8Array.of(1);
+export const MARK = Uint8Array.of(1);
 /**
  * The result of `WRITE_MARKED` and `UNMARK`, the functions that set and remove a flag on an internal register. The flag
  * says that the writer still has follow-up work to do, as after changing a DynamoDB table's definition. If the writer

@@ -7,6 +7,7 @@ import type { Failure, Outcome } from "../base/failure.js";
 import type { Stamp } from "../base/hlc.js";
 import type { Computation, Primitives } from "../base/primitives.js";
 import type { Ballot } from "./ballot.js";
+import type { Permit, UniqueValue } from "./permits.js";
 import type { OperationName } from "./receipts.js";
 import type { Content, Register } from "./register.js";
 import type { Published } from "./streams/outbox.js";
@@ -106,6 +107,7 @@ export interface Operation<Argument = unknown> {
    * be harmless to repeat.
    */
   readonly name?: OperationName | undefined;
+  readonly permit?: Permit | undefined;
 }
 
 /** The parts of a register that a read returns: its content and its timestamp. */
@@ -113,7 +115,7 @@ export type Seen = Pick<Register, "content" | "stamp">;
 
 /**
  * The proposer's response to an operation on a register: it has succeeded (`done`), was rejected (`refused`), must wait
- * for a transaction (`blocked`), or has only read the content (`shown`).
+ * for a transaction (`blocked`), has only read the content (`shown`), or would change unique values (`needs-permit`).
  *
  * For `done`, `ballot` is the ballot under which the operation ran. A retry gets the ballot of the attempt that took
  * effect, that attempt's result if it was small, and the register's present content.
@@ -121,4 +123,14 @@ export type Seen = Pick<Register, "content" | "stamp">;
 export type Answer =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Seen | undefined }
   | { readonly kind: "refused"; readonly failure: Failure }
-  | { readonly kind: "blocked" | "shown"; readonly seen: Seen };
+  | { readonly kind: "blocked" | "shown"; readonly seen: Seen }
+  | NeedsPermit;
+
+export interface NeedsPermit {
+  readonly kind: "needs-permit";
+  readonly ticket: Ballot;
+  readonly values: readonly UniqueValue[];
+  /** As in `UniqueRule`. */
+  readonly guard: number;
+  readonly seen?: undefined;
+}

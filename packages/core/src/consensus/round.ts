@@ -13,6 +13,7 @@ import { earlierAttempt, isFinalRefusal, refusedBefore, type EarlierAttempt } fr
 import { NO_BALLOT, type Ballot } from "./ballot.js";
 import type { Answer, Occasion, Operation, Seen, RegisterStep, Work } from "./operation.js";
 import { covers, extended } from "./past.js";
+import { valuesToLock, type Tickets, type UniqueRule, type UniqueValue } from "./permits.js";
 import { countOf, DRAWN_BY_NODE, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now, type Searched } from "./retries.js";
@@ -67,6 +68,9 @@ export interface RoundSetting extends Now {
    * up to that number.
    */
   readonly floorOf?: (shard: string) => number | undefined;
+  /** Set if the key's bucket has unique indexes. */
+  readonly unique?: UniqueRule | undefined;
+  readonly tickets?: Tickets | undefined;
   readonly primitives: Primitives;
 }
 
@@ -208,8 +212,9 @@ export class Round {
    */
   apply(attempt: Attempt, computed?: Outcome<unknown>): Answer {
     const { operation } = attempt;
-    const { name } = operation;
-    const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives } = this.setting;
+    const { name, permit } = operation;
+    const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives, tickets } = this.setting;
+    const isPermitted = permit && tickets?.redeem(permit);
     if (hasExpired(this.#content, earliestMs)) {
       const refusal = this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
       if (refusal !== undefined) return refusal;
@@ -225,6 +230,15 @@ export class Round {
     if (name !== undefined && this.#isCrowded) return { kind: "refused", failure: RECEIPTS_FULL };
     if (hasExpired(this.#content, latestMs) && operation.function.runsInDoubt !== true) return TIME_IN_DOUBT;
     let step = this.#stepOf(operation, occasion);
+    const values = this.#valuesToLock(step);
+    if (values?.ok === false) step = refused(values);
+    else if (values !== undefined && values.value.length > 0) {
+      if (isPermitted?.(values.value) !== true) {
+        tickets?.issue(ballot, values.value);
+        return { kind: "needs-permit", ticket: ballot, values: values.value, guard: this.setting.unique?.guard ?? 0 };
+      }
+      if (permit?.refusal !== undefined) step = refused({ failure: permit.refusal });
+    }
     if (step.kind === "done" && step.next !== undefined) {
       if (!this.#hasRoomFor(step.next)) return { kind: "refused", failure: OUTBOX_FULL };
       step = this.#change(step.next, step.isExpiry === true, step.stamp) ?? step;
@@ -264,6 +278,12 @@ export class Round {
 
   #next(): Ballot {
     return (this.#ballot = this.setting.nextBallot());
+  }
+
+  #valuesToLock(step: RegisterStep): Outcome<readonly UniqueValue[]> | undefined {
+    const { unique, primitives } = this.setting;
+    const next = step.kind === "done" ? step.next : undefined;
+    return unique && next && valuesToLock(unique, primitives.text, this.#content, next);
   }
 
   #stepOf(operation: Operation, occasion: Occasion): RegisterStep {

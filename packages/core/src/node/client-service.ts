@@ -12,11 +12,13 @@ import type { IndexFilter } from "../ordering/index-values.js";
 import type { Link } from "../ports/network.js";
 import type { ClientBucketSaid, ClientDeleteBucket, ClientRequest, ClientSetBucket } from "../wire/client-messages.js";
 import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
+import type { ClientQuery } from "../wire/query-messages.js";
 import type { ClientFind } from "../wire/range-messages.js";
 import { listConflictsIn } from "./access/bucket-meant.js";
 import type { BucketConfig, BucketEdit, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
 import { bucketEditProblem, type EverySetting } from "./api/bucket-change.js";
-import type { FindQuery, FoundPage } from "./api/bucket-indexes.js";
+import { shownIndex, type FindQuery, type FoundPage } from "./api/bucket-indexes.js";
+import { summaryFields, type QueryPage } from "./api/queries.js";
 import type { ItemPage } from "./api/ranges.js";
 import type { RequestOptions } from "./api/request.js";
 
@@ -128,6 +130,29 @@ export function serveItems(
   const { bucket, key, prefix, start, end, reverse, limit, r } = request;
   const query = { bucket, key, prefix, start, end, reverse, limit, r, cursor: request.cursor || undefined };
   api.ranges.range(query, options, answered(reply, request.isCount === true ? countSaid : rangeSaid));
+}
+
+/** Serves a query with a filter, a step of a bulk change, or the list of a bucket's indexes. */
+export function serveQuery(api: NodeApi, request: ClientQuery, options: RequestOptions, reply: Reply): void {
+  const { bucket, action, limit, asker } = request;
+  if (action !== "indexes")
+    return api.query({ ...request, limit: limit || undefined }, options, answered(reply, querySaid));
+  const list = (): void =>
+    api.listIndexes(
+      { bucket },
+      options.timeoutMs,
+      answered(reply, (views) => {
+        const indexes = JSON.stringify(views.map((view) => shownIndex(view, asker)));
+        return querySaid({ items: [], summary: { indexes }, cursor: null });
+      }),
+    );
+  // This member may have missed the creation of an index (I520).
+  api.confirm(options.timeoutMs / 2, (heard) => (heard.ok ? list() : reply(heard)));
+}
+
+function querySaid(page: QueryPage): Message {
+  const items = page.items.map(({ key, sort, got, cursor }) => ({ key, sort, got, cursor }));
+  return { kind: "client-query-said", items, summary: `{${summaryFields(page.summary)}}`, cursor: page.cursor ?? "" };
 }
 
 function entriesSaid({ items, cursor }: ItemPage): Message {

@@ -35,7 +35,7 @@ import type { RequestSource } from "./api/request.js";
 import type { Cuts } from "./backups/cuts.js";
 import type { Boot } from "./boot/boot.js";
 import type { Witness } from "./boot/witness.js";
-import { serveBucketChange, serveClient, serveItems } from "./client-service.js";
+import { serveBucketChange, serveClient, serveItems, serveQuery } from "./client-service.js";
 import type { Outbidding } from "./consensus/outbidding.js";
 import type { Registers } from "./consensus/registers.js";
 import type { Environment } from "./environment.js";
@@ -326,6 +326,13 @@ export class Dispatcher {
       case "client-entries":
       case "client-find":
         return serveItems(
+          api,
+          message,
+          { via: sourceOf(link), timeoutMs: deadlineMs, hangup: link.hangup },
+          (outcome) => answer(messageOf(outcome)),
+        );
+      case "client-query":
+        return serveQuery(
           api,
           message,
           { via: sourceOf(link), timeoutMs: deadlineMs, hangup: link.hangup },

@@ -57,8 +57,12 @@ import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyQuery } from "./lists/key-lister.js";
 import { UserShares } from "./shares/user-shares.js";
+import type { QueryPage, QueryRequest } from "./api/queries.js";
+import { composeQueries, composeUniqueValues } from "./compose/queries.js";
+import type { Queries } from "./queries/queries.js";
 import { composeSubscriptions, type Subscriptions } from "./subscriptions/subscriptions.js";
 import type { Transactions } from "./transactions/transactions.js";
+import type { DuplicatesParts } from "./unique/duplicates.js";
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -84,6 +88,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly #transactions: Transactions;
   readonly #watch: WatchParts;
   readonly #rangeParts: RangeParts;
+  readonly #queries: Queries;
+  readonly #duplicates: DuplicatesParts;
   readonly #linking: LinkingParts;
   readonly #admin: AdminParts;
   readonly #lifecycle: Lifecycle;
@@ -109,6 +115,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.indexes = this.#rangeParts.indexes;
     const functions = composeFunctions(parts, requests, this.#transactions, options.functions);
     this.functions = functions;
+    this.#queries = composeQueries(parts, this.#rangeParts, this);
+    this.#duplicates = composeUniqueValues(parts, this.#rangeParts, this.#transactions);
     this.#admin = composeAdmin(parts, requests, {
       afterDeletion: (bucket, done) => this.afterDeletion(bucket, done),
       lister: this.#rangeParts.lister,
@@ -334,6 +342,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#rangeParts.finds.find(query, options, reply);
   }
 
+  query(request: QueryRequest, options: RequestOptions, reply: api.Reply<QueryPage>): void {
+    this.#queries.run(request, options, reply);
+  }
+
   listIndexes(query: IndexListQuery, timeoutMs: number, reply: api.Reply<readonly IndexView[]>): void {
     const { environment, peers, membership, configuredIndexes } = this.#parts;
     const options = {
@@ -345,6 +357,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       ranges: this.ranges,
       states: this.#parts.states,
       apiReports: this.apiReports,
+      duplicates: this.#duplicates,
     };
     this.#intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
       this.#admin.requests.run(indexReport(options, query, leftMs), answer),

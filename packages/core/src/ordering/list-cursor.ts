@@ -38,7 +38,9 @@ export type ListName =
       equal: readonly string[],
       prefix: string | null,
       reverse: boolean,
-    ];
+    ]
+  /** A query with a filter. `digest` is a hash of all that selects and orders its results, and of its plan. */
+  | readonly [kind: "query", digest: string];
 
 /**
  * The bytes FF FF 01 in base64url. They begin the cursor of a listing of keys without values, not counting its
@@ -74,8 +76,13 @@ export function boundCursor(list: ListName, bare: string): string {
  * *bare* cursor). Returns undefined if the cursor is damaged, has no checksum, or belongs to another list.
  */
 export function bareCursor(list: ListName, cursor: string): string | undefined {
-  const bare = cursor.slice(MARK.length + CHECKSUM_LENGTH);
+  const bare = unboundCursor(cursor);
   return boundCursor(list, bare) === cursor ? bare : undefined;
+}
+
+/** Removes a cursor's checksum without verifying it. */
+export function unboundCursor(cursor: string): string {
+  return cursor.slice(MARK.length + CHECKSUM_LENGTH);
 }
 
 /**

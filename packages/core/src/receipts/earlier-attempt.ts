@@ -20,7 +20,14 @@ const OTHER_CALL = fail("idempotency-mismatch", "this idempotency key was used f
  * The rejections that depend on what the key held when the write arrived, and that a retry must therefore repeat. Any
  * other rejection is either temporary, or would happen to every attempt anyway.
  */
-const FINAL_REFUSALS: readonly FailureCode[] = ["exists", "condition-failed", "not-found", "unpatchable", "siblings"];
+const FINAL_REFUSALS: readonly FailureCode[] = [
+  "exists",
+  "condition-failed",
+  "not-found",
+  "unpatchable",
+  "siblings",
+  "not-unique",
+];
 
 /**
  * Whether a rejection with this code must be recorded in a receipt. That is so if it depends on the key's contents:

@@ -9,6 +9,7 @@ import { greetingMessages } from "./greeting-messages.js";
 import { MessageSet } from "./message-set.js";
 import type { Message } from "./messages.js";
 import { putMessages } from "./put-messages.js";
+import { queryMessages } from "./query-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { formsOfClients } from "./release-0.7/clients.js";
 import { routingMessages } from "./routing-messages.js";
@@ -23,6 +24,7 @@ export const messagesOfClients = new MessageSet<Message>(
     ...getMessages,
     ...greetingMessages,
     ...putMessages,
+    ...queryMessages,
     ...rangeMessages,
     ...routingMessages,
     ...subscriptionMessages,

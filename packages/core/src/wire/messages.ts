@@ -15,6 +15,7 @@ import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
 import { outbidMessages } from "./outbid-messages.js";
 import { putMessages } from "./put-messages.js";
+import { queryMessages } from "./query-messages.js";
 import { rangeMessages } from "./range-messages.js";
 import { reapMessages } from "./reap-messages.js";
 import { functionMessages } from "./function-messages.js";
@@ -41,6 +42,7 @@ export type * from "./list-messages.js";
 export { conflictOrders, conflictScopes } from "./list-messages.js";
 export type * from "./membership-messages.js";
 export type { OperationTag, PutCommand, PutDone } from "./put-messages.js";
+export type { ClientQuery } from "./query-messages.js";
 export type * from "./range-messages.js";
 export type * from "./replica-messages.js";
 export type { AskRing, RingTable } from "./routing-messages.js";
@@ -62,6 +64,7 @@ const topics = {
   ...membershipMessages,
   ...outbidMessages,
   ...putMessages,
+  ...queryMessages,
   ...rangeMessages,
   ...reapMessages,
   ...receiptMessages,

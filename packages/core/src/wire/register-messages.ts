@@ -6,10 +6,12 @@ import { unreachable } from "../base/assert.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
 import { readBallot, readTerm, writeBallot, writeTerm, type Ballot, type Term } from "../consensus/ballot.js";
+import type { NeedsPermit } from "../consensus/operation.js";
+import type { Permit } from "../consensus/permits.js";
 import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";
-import { blob, fields, type Field, type ValueOf } from "./fields.js";
+import { blob, fields, flag, list, optional, string, u32, type Field, type ValueOf } from "./fields.js";
 
 /**
  * Phase 1 of Paxos for a whole partition: asks an owner to promise that it will accept nothing from a term lower than
@@ -55,6 +57,8 @@ export interface Accept {
   readonly id: Uint8Array;
   readonly body: Uint8Array;
   readonly longResults: readonly LongResult[];
+  /** A hash of the unique indexes that the proposer enforces in the key's bucket, if there are any. */
+  readonly guard?: number | undefined;
 }
 
 export interface Accepts {
@@ -111,6 +115,7 @@ export interface Propose {
    * the sender knows.
    */
   readonly revision: number | undefined;
+  readonly permit?: Permit | undefined;
 }
 
 /**
@@ -121,6 +126,7 @@ export interface Propose {
  *   when that is resolved.
  * - `shown`: it changed nothing, and only returns the register's content. consensus/operation.ts has more on these
  *   four.
+ * - `needs-permit`: it changed nothing, because it would change unique values (consensus/permits.ts).
  * - `elsewhere`: nothing was done, because another member is the proposer.
  * - `failed`, `outranked`: no state that includes the operation is known to have been chosen by a majority; with
  *   `outranked`, because of another proposer's higher term. The failure's `effect` tells whether such a state was
@@ -130,9 +136,19 @@ export type Ending =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }
   | { readonly kind: "blocked" | "shown"; readonly seen: Uint8Array }
   | { readonly kind: "refused" | "failed" | "outranked"; readonly failure: Failure }
-  | { readonly kind: "elsewhere"; readonly proposer: string };
+  | { readonly kind: "elsewhere"; readonly proposer: string }
+  | NeedsPermit;
 
-const endingKinds = ["done", "blocked", "shown", "refused", "failed", "outranked", "elsewhere"] as const;
+const endingKinds = [
+  "done",
+  "blocked",
+  "shown",
+  "refused",
+  "failed",
+  "outranked",
+  "elsewhere",
+  "needs-permit",
+] as const;
 
 export interface Proposed {
   readonly kind: "proposed";
@@ -140,6 +156,12 @@ export interface Proposed {
 }
 
 const ballot: Field<Ballot> = { write: writeBallot, read: readBallot };
+const permitCodec = fields({ ticket: ballot, refusal: optional<Failure>({ write: writeFailure, read: readFailure }) });
+const ticketCodec = fields({
+  ticket: ballot,
+  guard: u32,
+  values: list(fields({ index: string, name: string, parts: list(string), isAdded: flag })),
+});
 
 const rareMessages = declared({
   /**
@@ -207,15 +229,18 @@ export const registerMessages = {
           writer.blob(result);
         });
       });
+      // The guards follow only if there is one, so that buckets without a unique index pay nothing.
+      if (states.some(({ guard }) => guard !== undefined)) for (const { guard = 0 } of states) writer.u32(guard);
     },
-    read: (reader) => ({
-      kind: "accepts",
-      states: readList(reader, () => ({
+    read(reader) {
+      const states = readList(reader, () => ({
         id: reader.blob(),
         body: reader.blob(),
         longResults: readList(reader, () => ({ ballot: readBallot(reader), result: reader.blob() })),
-      })),
-    }),
+      }));
+      if (reader.remaining === 0) return { kind: "accepts", states };
+      return { kind: "accepts", states: states.map((state) => ({ ...state, guard: reader.u32() || undefined })) };
+    },
   }),
   "owner-said": reply<OwnersSaid>({
     number: 123,
@@ -231,13 +256,21 @@ export const registerMessages = {
     carries: "no-state",
     check: ({ id }, valid) => valid.id(id),
     write(writer, message) {
-      const { name, revision } = message;
+      const { name, revision, permit } = message;
       writer.blob(message.id);
       writer.string(message.function);
       writer.blob(message.argument);
       writer.uvarint(message.ageMs);
-      writeFlags(writer, name !== undefined, message.isRetry, message.insists, revision !== undefined);
+      writeFlags(
+        writer,
+        name !== undefined,
+        message.isRetry,
+        message.insists,
+        revision !== undefined,
+        permit !== undefined,
+      );
       if (revision !== undefined) writer.uvarint(revision);
+      if (permit !== undefined) permitCodec.write(writer, permit);
       if (name === undefined) return;
       writer.u64(name.id);
       writer.u32(name.check);
@@ -247,12 +280,13 @@ export const registerMessages = {
       const named = reader.string();
       const argument = reader.blob();
       const ageMs = reader.uvarint();
-      const bits = readBits(reader, 4);
+      const bits = readBits(reader, 5);
       const revision = hasFlag(bits, 3) ? reader.uvarint() : undefined;
+      const permit = hasFlag(bits, 4) ? permitCodec.read(reader) : undefined;
       const name = hasFlag(bits, 0) ? { id: reader.u64(), check: reader.u32() } : undefined;
       const isRetry = hasFlag(bits, 1);
       const insists = hasFlag(bits, 2);
-      return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists, revision };
+      return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists, revision, permit };
     },
   }),
   proposed: reply<Proposed>({
@@ -300,6 +334,8 @@ function writeEnding(writer: Writer, ending: Ending): void {
       return writeFailure(writer, ending.failure);
     case "elsewhere":
       return writer.string(ending.proposer);
+    case "needs-permit":
+      return ticketCodec.write(writer, ending);
     default:
       return unreachable(ending);
   }
@@ -308,6 +344,7 @@ function writeEnding(writer: Writer, ending: Ending): void {
 function readEnding(reader: Reader): Ending {
   const kind = readOneOf(reader, endingKinds);
   if (kind === "done") return { kind, ballot: readBallot(reader), result: reader.blob(), seen: reader.blob() };
+  if (kind === "needs-permit") return { kind, ...ticketCodec.read(reader) };
   if (kind === "blocked" || kind === "shown") return { kind, seen: reader.blob() };
   return kind === "elsewhere" ? { kind, proposer: reader.string() } : { kind, failure: readFailure(reader) };
 }

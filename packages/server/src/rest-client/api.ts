@@ -204,6 +204,21 @@ export class KvorumApi {
     return this.#items(`/v1/indexes/${bucketSegment(bucket)}/${segment(index)}${query(page)}`);
   }
 
+  /** Sends one request of a query. `body` is JSON, and `below` is the action's part of the path, such as `/count`. */
+  async query(
+    bucket: string,
+    below: string,
+    body: string,
+    parameters: Parameters & { readonly timeout?: number | undefined },
+  ): Promise<HttpReply> {
+    const headers = { "content-type": "application/json", ...writeHeaders({}, this.writer) };
+    const path = `/v1/queries/${bucketSegment(bucket)}${below}${query(parameters)}`;
+    return expect(
+      await this.#timed({ method: "POST", path, headers, body: Buffer.from(body) }, { timeoutMs: parameters.timeout }),
+      200,
+    );
+  }
+
   async indexes(bucket: string): Promise<readonly IndexView[]> {
     return (await this.json<{ indexes: IndexView[] }>(`/v1/indexes/${bucketSegment(bucket)}?progress=true`)).indexes;
   }

@@ -180,7 +180,13 @@ export class Transactions {
       onlyReads ? sendReads(operations, transact, kinds, deadline) : transact(operations);
     for (const declaration of declarations) {
       const inner = send;
-      send = () => (declaration.isReady(wait) ? inner() : declaration.prepare(wait, deadline).then(inner));
+      send = () =>
+        (declaration.isReady(wait) ? inner() : declaration.prepare(wait, deadline).then(inner)).catch(
+          (error: unknown) => {
+            declaration.noteFailure(error);
+            throw error;
+          },
+        );
     }
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;

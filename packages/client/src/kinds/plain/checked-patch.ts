@@ -11,6 +11,7 @@ import {
   MERGE_PATCH_TYPE,
   parsePatch,
   PATCH_VALUE,
+  pointerOf,
   printJson,
   sharedLimits,
   type Json,
@@ -94,8 +95,7 @@ export async function preparePatch<T>(
   const result = await checked(place, patch, start, old, deadline);
   if (!result.ok) return patch.bytes;
   const sent = { ...patch, bytes: await refusing(() => result.value.asPatch()) };
-  if (start !== undefined && start.bytes !== (old ?? NO_FIELDS).bytes)
-    await storeStart(await readableStart(place, sent, start, deadline));
+  if (start?.isConverted === true) await storeStart(await readableStart(place, sent, start, deadline));
   if (call) passed.set(call, sent.bytes === patch.bytes || sent.bytes);
   return sent.bytes;
 }
@@ -128,7 +128,14 @@ function withoutCounting(patch: PatchBody): PatchBody {
   if (!parsed.ok || parsed.patch.type === MERGE_PATCH_TYPE) return patch;
   const body: Record<string, Record<string, Json>> = {};
   for (const each of parsed.patch.operations)
-    (body[each.verb] ??= {})[each.path] = each.verb === "set" ? each.value : each.verb === "increment" ? 0 : [];
+    (body[each.verb] ??= {})[each.path] =
+      each.verb === "rename"
+        ? pointerOf(each.to)
+        : each.verb === "set"
+          ? each.value
+          : each.verb === "increment"
+            ? 0
+            : [];
   return { ...patch, bytes: utf8(printJson(body)) };
 }
 
@@ -180,7 +187,8 @@ export function patchAsUpdate<T, Result>(
   );
 }
 
-type Start = Typed & Patchable;
+/** `isConverted` says whether the schema has migrated the value or added defaults to it. */
+type Start = Typed & Patchable & { readonly isConverted: boolean };
 
 /**
  * Asks the schema for the value to which the patch must be applied: `old`, migrated and with the defaults that the
@@ -192,12 +200,27 @@ export function patchStart<T>(
   old: Typed | undefined,
   deadline: Deadline,
 ): Start | undefined | Promise<Start | undefined> {
-  const { bytes, contentType } = old ?? NO_FIELDS;
   const schema = schemaOf(place.codec);
   if (schema === undefined) return undefined;
+  const { bytes, contentType } = old === undefined ? NO_FIELDS : renamedBy(patch, old);
   const parsed = partsOf(patch);
   const given = refusing(() => schema.patchable(bytes, parsed, pointersOf(place, deadline)));
-  return after(inTime(given, deadline), (start) => start && { ...start, contentType });
+  return after(
+    inTime(given, deadline),
+    (start) => start && { ...start, contentType, isConverted: start.bytes !== bytes },
+  );
+}
+
+/** The schema must see a value after the patch's renames, or its default for a new name would be in their way. */
+function renamedBy(patch: PatchBody, old: Typed): Typed {
+  const parsed = parsePatch(patch.type, textOf(patch.bytes));
+  const operations = parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE ? parsed.patch.operations : [];
+  const renames = operations.flatMap((each) =>
+    each.verb === "rename" ? [[each.path, pointerOf(each.to)] as const] : [],
+  );
+  if (renames.length === 0) return old;
+  const result = applied({ ...patch, bytes: utf8(printJson({ rename: Object.fromEntries(renames) })) }, old);
+  return result.ok ? { ...old, bytes: result.value.bytes } : old;
 }
 
 /**
@@ -277,7 +300,7 @@ function partsOf(patch: PatchBody): ParsedPatch {
     ? parsed.patch.operations
     : []) {
     if (verb === "set") assigned.push([names, [verb, path]]);
-    else counted.push(names);
+    else if (verb !== "rename") counted.push(names);
     if (verb === "add" || verb === "remove") sets.push([names, [verb, path]]);
   }
   const apply = (body: Uint8Array, value: Uint8Array): Outcome<Typed> =>

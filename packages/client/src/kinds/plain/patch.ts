@@ -33,7 +33,12 @@ import type { Versions } from "./versions.js";
  * needs the merge rule `sum` for its path, and `add` and `remove` need the rule `set`.
  */
 export interface Operations {
-  /** Assigns values, including `null`. This happens before the other operations. */
+  /**
+   * Moves each field to the path that it is mapped to, before all other operations. A missing field stays missing. The
+   * patch fails if the new path has another value.
+   */
+  readonly rename?: Readonly<Record<`/${string}`, `/${string}`>>;
+  /** Assigns values, including `null`. This happens before the operations below. */
   readonly set?: Readonly<Record<`/${string}`, unknown>>;
   /** Adds to numbers. A missing number counts as 0. */
   readonly increment?: Readonly<Record<string, number | bigint>>;

@@ -24,6 +24,7 @@ import type { Transport } from "../../port/transport.js";
 import type { Expiry, Held } from "../../calls/updating/target.js";
 import { after } from "../../base/waits/after.js";
 import { Deadline } from "../../base/waits/deadline.js";
+import type { CallName } from "../../options/calls.js";
 import type { ConsistentKinds } from "./kinds.js";
 import type {
   ConsistentBucketOptions,
@@ -70,7 +71,7 @@ export class Registers<T> {
    * `entries`, it checks each later time that the bucket still is, but does not create it again if it has been deleted.
    */
   async listing<O extends CallOptions>(
-    call: "keys" | "consistent entries" | "consistent range" | "consistent find" | "consistent count",
+    call: "keys" | Extract<CallName, `consistent ${string}`>,
     options: O,
     isOrdered = this.options.ordered === true,
   ): Promise<O> {

@@ -7,6 +7,8 @@ import type { Codec } from "./codec.js";
 import type { Assigned, Assignment } from "./edits/assigned.js";
 import type { Patched } from "./edits/patch-result.js";
 import type { ParsedPatch } from "./edits/patch-start.js";
+import type { Pointer } from "./edits/defaults.js";
+import type { Filling } from "./edits/filling.js";
 import type { Part } from "./edits/rebuild.js";
 import type { Source } from "./edits/source.js";
 import { givesOwnBytes } from "./own-bytes.js";
@@ -53,6 +55,12 @@ interface SchemaAids {
    */
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
+  /** Whether the program has given the option `migrate`. */
+  readonly migrates: boolean;
+  /** Returns the stored value after `migrate`, and with all defaults that can be stored: `bytes` itself if it has them. */
+  backfilled(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** Finds out what a read shows at a path that a value lacks, by trying that with some stored values. */
+  fillingAt(names: Pointer, samples: readonly Part[]): Filling | Promise<Filling>;
   /**
    * Whether `value` equals the output that the schema gave when `value` was encoded to `bytes`. If so, the schema has
    * added and converted nothing, and an update can return `value` without decoding `bytes`.

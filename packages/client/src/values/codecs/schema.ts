@@ -7,8 +7,9 @@ import { copyOf } from "#platform";
 import { after } from "../../base/waits/after.js";
 import type { Codec, StoredForm } from "./codec.js";
 import { assigned, type Assigned, type Assignment } from "./edits/assigned.js";
-import { defaultsIn } from "./edits/defaults.js";
+import { ALL_BELOW, defaultsIn, type Pointer } from "./edits/defaults.js";
 import { edited } from "./edits/edit.js";
+import { fillingAt, type Filling } from "./edits/filling.js";
 import type { Form } from "./edits/form.js";
 import { normalForm } from "./edits/normal-form.js";
 import { noteOrigins } from "./edits/origins.js";
@@ -143,6 +144,29 @@ class CheckedFormat<T> {
       });
     };
     return { bytes: prepared.bytes, apply };
+  }
+
+  get migrates(): boolean {
+    return this.options.migrate !== undefined;
+  }
+
+  backfilled(bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    return run(this.#backfilled(bytes));
+  }
+
+  *#backfilled(bytes: Uint8Array): Steps<Uint8Array> {
+    const old = this.#shown(bytes, yield* waited(this.partOf(bytes)));
+    const start = yield* this.#starts.completed(old.part, undefined, { more: [ALL_BELOW] });
+    if (start === old.part.stored && !old.isMigrated) return bytes;
+    const written = this.#exact.encode(start, undefined);
+    // A conversion that only changes types, such as to a class, is needed at each read, and stores nothing new.
+    if (same(this.#exact.decode(written), this.#exact.decode(bytes))) return bytes;
+    this.#starts.noteExactly(old, start, written);
+    return written;
+  }
+
+  fillingAt(names: Pointer, samples: readonly Part[]): Filling | Promise<Filling> {
+    return run(fillingAt(this.#starts, names, samples));
   }
 
   #shown(bytes: Uint8Array, part: Part): Shown {

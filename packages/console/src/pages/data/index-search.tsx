@@ -17,7 +17,13 @@ interface Props {
 }
 
 export function IndexSearch(props: Props) {
-  const { paths, local } = props.setting;
+  const { paths = [], words, local } = props.setting;
+  if (words !== undefined)
+    return (
+      <Empty title="This index serves word search">
+        Search it with <code>kvorum find --search</code>, or with the option <code>search</code> of a query.
+      </Empty>
+    );
   const given = equalTexts(paths).length;
   const next = paths[given];
   return (
@@ -65,7 +71,7 @@ export function IndexSearch(props: Props) {
   );
 }
 
-function Results({ bucket, index, setting: { paths, local = false }, isBuilding }: Props) {
+function Results({ bucket, index, setting: { paths = [], local = false }, isBuilding }: Props) {
   if (isBuilding)
     return <Empty title="The members are building this index">The results appear here when it is ready.</Empty>;
   const key = local ? entered("key") : undefined;

@@ -42,13 +42,20 @@ export function Indexes({ bucket, config, chosen }: Props) {
             </tr>
           </thead>
           <tbody>
-            {all.map(([name, { paths, local }]) => (
+            {all.map(([name, { paths = [], words, local, unique }]) => (
               <tr key={name}>
                 <th scope="row" class="mono">
                   <a href={addressOf(name)}>{name}</a>
                 </th>
                 <td>
                   <code>{paths.join(", ")}</code>
+                  {words !== undefined && (
+                    <>
+                      <span class="dim"> the words of </span>
+                      <code>{words.join(", ")}</code>
+                    </>
+                  )}
+                  {unique === true && <span class="dim"> unique</span>}
                   {local === true && <span class="dim"> within each key</span>}
                   <Sample of={viewOf(name)} />
                 </td>
@@ -104,6 +111,13 @@ function Sample({ of: view }: { readonly of: IndexView | undefined }) {
 function State({ of: view }: { readonly of: IndexView | undefined }) {
   if (view === undefined) return <span class="dim">–</span>;
   if (view.ready) return <>ready</>;
+  if (view.duplicates !== undefined)
+    return (
+      <>
+        <Icon shape="open" /> {names(view.duplicates.map(({ key, sort }) => (sort ? `${key} ${sort}` : key)))} have the
+        same values
+      </>
+    );
   const silent = view.members.filter(({ progress }) => progress === null).map(({ node }) => node);
   return (
     <>

@@ -19,6 +19,7 @@ import {
   isJsonObject,
   memberOf,
   parseJson,
+  sameJson,
   type Json,
   type JsonObject,
 } from "./json.js";
@@ -33,9 +34,12 @@ export type PatchType = (typeof patchTypes)[number];
 
 type Operation = { readonly path: string; readonly names: readonly string[] } & (
   | { readonly verb: "set"; readonly value: Json }
+  | { readonly verb: "rename"; readonly to: readonly string[] }
   | { readonly verb: "increment"; readonly by: Decimal }
   | { readonly verb: "add" | "remove"; readonly elements: readonly Json[] }
 );
+
+type InPlace = Exclude<Operation, { readonly verb: "rename" }>;
 
 /** A patch that has been parsed and validated. */
 export type Patch =
@@ -51,6 +55,7 @@ type Refused = { readonly ok: false; readonly reason: string };
 
 class Refusal extends Error {}
 
+const RENAMES_MAX = 64;
 const INDEX = /^(?:0|[1-9]\d*)$/;
 
 /** Reads and checks the body of a patch. */
@@ -69,16 +74,16 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
 
 /**
  * Guesses the format of a patch that came without a content type. It is a Kvorum patch if one of the members `set`,
- * `increment`, `add` and `remove` holds an object, and otherwise a JSON Merge Patch. `set` is also a common field name,
- * so it counts only if its first key is a path that begins with "/". An operator of another store, such as `$inc`, counts
- * too, so that the patch is refused instead of storing a field of that name.
+ * `rename`, `increment`, `add` and `remove` holds an object, and otherwise a JSON Merge Patch. `set` and `rename` are
+ * also common field names, so they count only if their first key is a path that begins with "/". An operator of another
+ * store, such as `$inc`, counts too, so that the patch is refused instead of storing a field of that name.
  */
 export function patchTypeFor(text: string): PatchType {
   const parsed = parseJson(text);
   const patch = parsed.ok && isJsonObject(parsed.value) ? parsed.value : {};
   const isOperation = (verb: Operation["verb"]): boolean => {
     const paths = memberOf(patch, verb);
-    return isJsonObject(paths) && (verb !== "set" || Object.keys(paths)[0]?.startsWith("/") === true);
+    return isJsonObject(paths) && (!isAssigning({ verb }) || Object.keys(paths)[0]?.startsWith("/") === true);
   };
   const isForeign = (name: string): boolean => FOREIGN_VERB.test(name) && isJsonObject(patch[name]);
   return VERBS.some(isOperation) || Object.keys(patch).some(isForeign) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
@@ -105,7 +110,7 @@ export function replacementProblem(patch: Patch, old: Json | undefined): string 
  */
 export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
   for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
-    if (verb === "set") continue;
+    if (isAssigning({ verb })) continue;
     const needed = verb === "increment" ? "sum" : "set";
     const { rule } = names.reduce((at, name) => (isWholeRule(at.rule) ? at : at.below(name)), RulesAt.root(rules));
     if (rule === needed) continue;
@@ -131,7 +136,11 @@ export function applyPatch(
   return refusing(() => {
     const draft = new Draft();
     const start = value === undefined ? patch.initial : value;
-    const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), start);
+    const patched = patch.operations.reduce(
+      (result, operation) =>
+        operation.verb === "rename" ? renamed(result, operation, draft) : draft.operated(result, operation, 0),
+      start,
+    );
     return { ok: true, value: patched === undefined ? {} : patched };
   });
 }
@@ -154,6 +163,7 @@ export function assignmentsOf(patch: Patch, value: Json): (steps: readonly PathS
     if (!indexes.has(parent)) indexes.set(parent, new ListIndex(parent, () => {}));
     return parent[INDEX.test(name) ? Number(name) : (indexes.get(parent) as ListIndex).find(name)];
   };
+  // A rename does not count: it moves whichever of two conflicting values is shown, and so decides nothing.
   for (const { names } of patch.operations.filter(({ verb }) => verb === "set")) {
     const parent = names.slice(0, -1).reduce(partAt, value);
     const name = names.at(-1);
@@ -191,8 +201,8 @@ function mergePatched(target: Json | undefined, patch: Json): Json {
  * The order in which a patch's operations are applied. `remove` comes before `add`, so if a patch does both to one
  * element, the element ends up in the set. That matches the merge, in which an addition wins.
  */
-const VERBS = ["set", "increment", "remove", "add"] as const;
-const FOREIGN_VERB = /^(\$(set|unset|inc|push|pull|addToSet)|decrement)$/;
+const VERBS = ["rename", "set", "increment", "remove", "add"] as const;
+const FOREIGN_VERB = /^(\$(set|unset|rename|inc|push|pull|addToSet)|decrement)$/;
 
 function operationsOf(patch: Json): Operation[] {
   const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
@@ -200,16 +210,71 @@ function operationsOf(patch: Json): Operation[] {
   const unknown = Object.keys(patch).find((name) => name !== "initial" && !VERBS.some((verb) => verb === name));
   if (unknown !== undefined) {
     const name = JSON.stringify(unknown);
-    const known = `the operations are "set", "increment", "add" and "remove", as in ${example}`;
+    const known = `the operations are "set", "rename", "increment", "add" and "remove", as in ${example}`;
     if (FOREIGN_VERB.test(unknown)) throw new Refusal(`the patch has ${name}, but ${known}`);
     const set = `"set":{${JSON.stringify(pointerOf([unknown]))}:…}`;
     throw new Refusal(`the patch has ${name}, which is no operation: to set that field, write ${set}; ${known}`);
   }
-  return VERBS.flatMap((verb) => {
+  const operations = VERBS.flatMap((verb) => {
     const { [verb]: paths = {} } = patch;
     if (!isJsonObject(paths)) throw new Refusal(`"${verb}" must be an object with paths, as in ${example}`);
     return Object.entries(paths).map(([path, argument]) => operationOf(verb, path, argument));
   });
+  refuseChains(operations.flatMap((each) => (each.verb === "rename" ? [each.path, pointerOf(each.to)] : [])));
+  return operations;
+}
+
+/** Renames that share a path would depend on their order, and a repeated patch would move the value once more. */
+function refuseChains(paths: readonly string[]): void {
+  if (paths.length > 2 * RENAMES_MAX) throw new Refusal(`the patch renames more than ${RENAMES_MAX} fields`);
+  const sorted = paths.map((path) => `${path}/`).sort();
+  const twice = sorted.find((path, at) => sorted[at + 1]?.startsWith(path));
+  if (twice !== undefined)
+    throw new Refusal(
+      `"rename" has ${JSON.stringify(twice.slice(0, -1))} twice, or with a path inside it: use two patches`,
+    );
+}
+
+/** Whether the operation puts a value in place, whatever was there. The others change a number or a set. */
+export function isAssigning({ verb }: Pick<Operation, "verb">): boolean {
+  return verb === "set" || verb === "rename";
+}
+
+/**
+ * Moves a field. A missing one is left missing, so that the patch can be repeated. Another value at the new name is
+ * never overwritten.
+ */
+function renamed(
+  value: Json | undefined,
+  operation: Operation & { readonly verb: "rename" },
+  draft: Draft,
+): Json | undefined {
+  const { path, names, to } = operation;
+  const fieldAt = (fields: readonly string[]): Json | undefined =>
+    fields.reduce<Json | undefined>((parent, name, depth) => {
+      if (isJsonList(parent))
+        throw mismatch(
+          operation,
+          0,
+          `a list at ${pointerOf(fields.slice(0, depth))}, and only fields of objects can be renamed`,
+        );
+      return isJsonObject(parent) ? memberOf(parent, name) : undefined;
+    }, value);
+  const moved = fieldAt(names);
+  if (moved === undefined) return value;
+  const there = fieldAt(to) ?? null;
+  if (there !== null && moved !== null && !sameJson(there, moved))
+    throw new Refusal(
+      `"rename" at ${JSON.stringify(path)} is not possible: ${JSON.stringify(pointerOf(to))} has another value already; remove one of the two`,
+    );
+  if (to.length + depthOf(moved) > sharedLimits.jsonDepthMax)
+    throw new Refusal(`"rename" would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);
+  const removal = names.reduceRight<Json>((inner, name) => Object.fromEntries([[name, inner]]), null);
+  return draft.operated(
+    mergePatched(value, removal),
+    { verb: "set", path: pointerOf(to), names: to, value: moved ?? there },
+    0,
+  );
 }
 
 function operationOf(verb: Operation["verb"], path: string, argument: Json): Operation {
@@ -224,6 +289,11 @@ function operationOf(verb: Operation["verb"], path: string, argument: Json): Ope
     throw new Refusal(`${where} would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);
   }
   if (verb === "set") return { verb, path, names, value: argument };
+  if (verb === "rename") {
+    const to = typeof argument === "string" ? namesOfPointer(argument) : undefined;
+    if (names.length > 0 && to !== undefined && to.length > 0 && !to.includes("*")) return { verb, path, names, to };
+    throw new Refusal(`${where} needs the JSON Pointer of one field as its new name, as in {"/assignee":"/owner"}`);
+  }
   if (verb !== "increment") {
     if (!isJsonList(argument)) throw new Refusal(`${where} needs a list of elements, such as ["a"]`);
     return { verb, path, names, elements: argument };
@@ -261,7 +331,7 @@ class Draft {
    */
   readonly #reads = new Map<Json | undefined, number>();
 
-  operated(value: Json | undefined, operation: Operation, depth: number): Json | undefined {
+  operated(value: Json | undefined, operation: InPlace, depth: number): Json | undefined {
     const name = operation.names[depth];
     if (name === undefined) {
       const result = operatedHere(value, operation);
@@ -280,7 +350,7 @@ class Draft {
     return copy;
   }
 
-  #operatedIn(list: Json[], operation: Operation, depth: number): Json {
+  #operatedIn(list: Json[], operation: InPlace, depth: number): Json {
     this.#owned.add(list);
     const [name = "", member] = operation.names.slice(depth, depth + 2);
     const at = INDEX.test(name) ? Number(name) : this.#indexOf(list).find(name);
@@ -312,7 +382,7 @@ class Draft {
   }
 }
 
-function operatedHere(value: Json | undefined, operation: Operation): Json | undefined {
+function operatedHere(value: Json | undefined, operation: InPlace): Json | undefined {
   const depth = operation.names.length;
   if (operation.verb === "set") return operation.value;
   if (operation.verb === "increment") {

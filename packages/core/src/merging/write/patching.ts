@@ -21,6 +21,7 @@ import { mergeVersions } from "../read/merge.js";
 import {
   applyPatch,
   assignmentsOf,
+  isAssigning,
   MERGE_PATCH_TYPE,
   parsePatch,
   patchRulesProblem,
@@ -230,7 +231,7 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
   const assigns = assignmentsOf(patch, value);
   const decides = ({ steps }: OpenPath): boolean => assigns(steps);
   if (patch.type === MERGE_PATCH_TYPE) return { decides, isRelative: () => false };
-  const operations = patch.operations.filter(({ verb }) => verb === "set");
+  const operations = patch.operations.filter(isAssigning);
   const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...patch, operations });
   const isRelative = (steps: readonly PathStep[]): boolean =>
     assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));

@@ -4,6 +4,7 @@
  * versions that it returns are stored as one write, with one deduplication record.
  */
 import type { Reader, Writer } from "../../base/bytes.js";
+import type { DocumentAction } from "../../base/document-action.js";
 import type { Computation } from "../../base/primitives.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { Operation } from "../../versions/operation.js";
@@ -178,6 +179,8 @@ export type ReadNeed = "quorum" | "one-replica" | "nothing";
 export interface VersionsFunction<Argument> extends Computation<FunctionInput<Argument>, Made> {
   /** How many replicas must be read before the function runs with this argument. The default is `quorum`. */
   needs?(argument: Argument): ReadNeed;
+  /** Set if the function writes a document. It then takes turns with the other such writes, and checks sizes itself. */
+  readonly action?: DocumentAction;
   write(writer: Writer, argument: Argument): void;
   /**
    * Decodes the function's argument from the bytes that `write` has produced, when a call arrives from another node.

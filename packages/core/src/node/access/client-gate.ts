@@ -1,6 +1,7 @@
 /** The single place where the peer protocol checks that a client has the permissions that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
 import {
+  askerOf,
   everyone,
   noScopeText,
   refusalOf,
@@ -20,6 +21,7 @@ import type { Log } from "../../ports/log.js";
 import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
+import { keysToQuery, rightsToQuery } from "../../wire/query-messages.js";
 import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
 import { subscriptionRequestOf } from "../api/subscriptions.js";
 import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
@@ -110,6 +112,8 @@ export class ClientGate {
     if (message.kind === "put")
       return this.#names.put(caller.name, withWriterOf(caller, withResultLimit(caller, message)));
     if (message.kind === "client-puts") return this.#names.puts(caller.name, withWriterOf(caller, message));
+    if (message.kind === "client-query")
+      return { ...withWriterOf(caller, message), asker: askerOf(caller, message.bucket) };
     return allowed?.value ?? message;
   }
 
@@ -167,6 +171,8 @@ function keysOf(primitives: Primitives, message: Message): readonly Keys[] {
       return [{ prefix: message.prefix }];
     case "client-find":
       return [keysToFind(message)];
+    case "client-query":
+      return [keysToQuery(message)];
     case "client-watch":
       return [keysToWatch(message)];
     case "client-bucket":
@@ -188,5 +194,6 @@ function refusalOfSize(user: Caller, message: Message): Outcome<never> | undefin
 function needsOf(message: Message): Needs | undefined {
   if (message.kind === "put") return rightsFor(message);
   if (message.kind === "client-find") return rightsToFind(message);
+  if (message.kind === "client-query") return rightsToQuery(message);
   return message.kind === "client-watch" ? rightsToWatch(message) : undefined;
 }

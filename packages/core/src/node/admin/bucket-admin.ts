@@ -1,7 +1,7 @@
 /** The operator's functions for buckets: changes their settings, and deletes them. */
 import { fail, ok, type Outcome, abridged } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
-import { bucketCommand, isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { bucketCommand, isTableBucket, SYSTEM_BUCKET, utf8Length } from "../../base/names.js";
 import type { Requester } from "../../base/requester.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
@@ -17,6 +17,7 @@ import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { schemaText } from "../api/schema-setting.js";
+import { SHORT_INDEXES_BYTES } from "../membership/facts/long-indexes.js";
 import { hasRelease07 } from "../membership/facts/release-0.7.js";
 import type { Environment } from "../environment.js";
 
@@ -34,6 +35,7 @@ export interface BucketAdminOptions {
 
 /** How long it may take to find out that a bucket has no keys. */
 const EMPTY_CHECK_MS = 5_000;
+const INDEXES_OF_RELEASE_07 = 8;
 /**
  * The facts that one member publishes may take up only a limited number of bytes. The member deletes a bucket or adds a
  * link only while it uses at most this fraction of that limit. The rest is reserved for other changes, above all the
@@ -130,8 +132,8 @@ export class BucketAdmin {
    * requires an ordered bucket, where a key has many items. Checking that when the index is set is enough, because a
    * bucket stays ordered until it is deleted.
    */
-  #indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Outcome<never> | undefined {
-    const { buckets } = this.#options;
+  #indexesRefusal(bucket: string, { indexes, ordered, consistency }: BucketChange): Outcome<never> | undefined {
+    const { buckets, facts, membership } = this.#options;
     const named = Object.entries(indexes ?? {});
     if (named.length === 0) return undefined;
     if (bucket === SYSTEM_BUCKET)
@@ -141,7 +143,18 @@ export class BucketAdmin {
       const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;
       return fail("bad-parameter", detail);
     }
-    return undefined;
+    const [unique] = named.find(([, index]) => index.unique === true) ?? [];
+    if (unique !== undefined && consistency !== "consistent" && buckets.config(bucket).consistency !== "consistent") {
+      const detail = `the index ${unique} is unique, which needs a consistent bucket: documents accept every write, also on both sides of a partition; run ${bucketCommand(bucket, "--consistent")} while ${bucket} is empty`;
+      return fail("bad-parameter", detail);
+    }
+    const isNew =
+      named.length > INDEXES_OF_RELEASE_07 ||
+      utf8Length(JSON.stringify(indexes)) > SHORT_INDEXES_BYTES ||
+      named.some(([, index]) => index.words !== undefined || index.unique !== undefined);
+    if (!isNew || !hasRelease07(facts.gossip, membership.memberTable.ring.members)) return undefined;
+    const detail = `a member still runs 0.7.0, which knows neither words nor unique, and at most ${INDEXES_OF_RELEASE_07} indexes of ${SHORT_INDEXES_BYTES} bytes together; upgrade all members first`;
+    return fail("bad-parameter", detail);
   }
 
   /** Refuses a change that makes a bucket strongly consistent or ordered, unless the bucket is empty (I355). */

@@ -7,13 +7,14 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
 import { all, waitFor, type Task } from "../../base/task.js";
+import { valuesAt } from "../../queries/paths.js";
 import type { IndexListQuery, IndexSample, IndexView } from "../api/bucket-indexes.js";
-import { namesOfPaths } from "../api/index-settings.js";
 import { peerIdOf, type IndexReads, type ItemPage, type RangeReads } from "../api/ranges.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
-import { documentIn, valuesAt } from "../order/document-indexes.js";
+import { documentIn } from "../order/document-indexes.js";
 import { shownValues } from "../order/indexed-values.js";
 import type { States } from "../replica/states.js";
+import { checkUniqueness, type DuplicatesParts, type Uniqueness } from "../unique/duplicates.js";
 import { allNames, type Members } from "./ask-members.js";
 import { INDEXES_TOPIC, type ApiReports } from "./api-reports.js";
 
@@ -23,6 +24,7 @@ export interface IndexReportOptions extends Members {
   readonly ranges: Pick<RangeReads, "scan">;
   readonly states: States;
   readonly apiReports: Pick<ApiReports, "gather">;
+  readonly duplicates: DuplicatesParts;
 }
 
 /**
@@ -41,27 +43,33 @@ export function* indexReport(
   const named = options.configuredIndexes.named(bucket);
   if (named.length === 0) return ok([]);
   const askMs = Math.min(ASK_MS, timeoutMs);
-  const readiness = ({ name, definition }: ConfiguredIndex): Task<Outcome<boolean>> =>
-    waitFor(`the owners to tell whether ${name} is built`, (done) =>
+  function* readiness({ name, definition, unique }: ConfiguredIndex): Task<Outcome<Uniqueness>> {
+    const built = yield* waitFor<Outcome<boolean>>(`the owners to tell whether ${name} is built`, (done) =>
       options.indexes.isReady(bucket, peerIdOf(definition), askMs, done),
     );
+    if (unique !== true || !built.ok || !built.value) return built;
+    return yield* checkUniqueness(options.duplicates, bucket, name, timeoutMs / 2);
+  }
   const [[reports, answers], samples] = yield* all([
     all([options.apiReports.gather(INDEXES_TOPIC + bucket, askMs), all(named.map(readiness))]),
     samplesOf(options, bucket, withSample ? named : [], askMs),
   ]);
-  const views = named.map(({ name, paths, local = false, definition }, at): IndexView => {
+  const views = named.map(({ name, paths = [], words, local = false, unique, definition }, at): IndexView => {
     const members = allNames(options).map((node) => ({
       node,
       progress: shareIn(reports.get(node), peerIdOf(definition)),
     }));
     const shares = members.flatMap(({ progress }) => progress ?? []);
     const progress = shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
-    const answer = answers[at] as Outcome<boolean>;
+    const answer = answers[at] as Outcome<Uniqueness>;
     return {
       name,
       paths,
+      ...(words && { words }),
       local,
-      ready: answer.ok && answer.value,
+      ...(unique === true && { unique }),
+      ...(answer.ok && typeof answer.value !== "boolean" && { duplicates: answer.value }),
+      ready: answer.ok && answer.value === true,
       progress,
       members,
       ...(samples[at] && { sample: samples[at] }),
@@ -97,7 +105,7 @@ function* samplesOf(
   return named.map((index) => ({
     documents: documents.length,
     isWhole: page.value.cursor === null,
-    withPath: namesOfPaths(index).map(
+    withPath: index.shape.paths.map(
       (names) => documents.filter((shown) => shown.some((json) => valuesAt(json, names).some(isIndexed))).length,
     ),
   }));

@@ -26,6 +26,7 @@ import type { JsonSchema } from "./schema-setting.js";
 import type { JobsView } from "./jobs.js";
 import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
+import type { QueryPage, QueryRequest } from "./queries.js";
 import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { Shares } from "./shares.js";
@@ -283,6 +284,11 @@ export interface NodeApi {
    * index, or a cursor of another query.
    */
   find(query: FindQuery, options: RequestOptions, reply: Reply<FoundPage>): void;
+  /**
+   * Runs one request of a query with a filter: a page of a find or a count, its plan, or a step of a bulk change. The
+   * method validates the request, but does not check the caller's permissions (see `rightsToQuery`).
+   */
+  query(request: QueryRequest, options: RequestOptions, reply: Reply<QueryPage>): void;
   /**
    * Lists the indexes in the bucket's settings, with each member's progress in building them. It waits at most a second
    * for the other members, and succeeds even if they do not respond.

@@ -3,7 +3,8 @@
  * building them (decision 86).
  */
 import type { IndexFilter } from "../../ordering/index-values.js";
-import type { PageItem, PageQuery } from "./ranges.js";
+import type { Asker } from "../../base/query-action.js";
+import type { ItemNames, PageItem, PageQuery } from "./ranges.js";
 
 /**
  * A query of a secondary index. The results are sorted by their values at the index's paths, then by key and sort key.
@@ -52,7 +53,11 @@ export interface IndexListQuery {
 export interface IndexView {
   readonly name: string;
   readonly paths: readonly string[];
+  readonly words?: readonly string[] | undefined;
   readonly local: boolean;
+  readonly unique?: true | undefined;
+  /** Two items that had the same values when the unique index was added, and still have. It is not ready until they differ. */
+  readonly duplicates?: readonly ItemNames[] | undefined;
   /**
    * Whether enough members have built the index, and are reachable, to serve a `find` over all keys with the bucket's
    * read quorum (`r`).
@@ -70,6 +75,25 @@ export interface IndexView {
    * Set only if the request for the list of indexes had `withSample`, and the documents could be read in time.
    */
   readonly sample?: IndexSample | undefined;
+}
+
+/** What a client is told of an index. */
+export type ShownIndex = Omit<IndexView, "members" | "sample">;
+
+/** The progress would tell a grant the size of the whole bucket, and `duplicates` names keys (I2913). */
+export function shownIndex(view: IndexView, asker: Asker | undefined): ShownIndex {
+  const { name, paths, words, local, unique, ready } = view;
+  const progress = asker?.isGrant === true ? Number(ready) : view.progress;
+  return {
+    name,
+    paths,
+    words,
+    local,
+    unique,
+    ready,
+    progress,
+    duplicates: asker?.isConfined === true ? undefined : view.duplicates,
+  };
 }
 
 /**

@@ -126,7 +126,7 @@ export interface Functions {
    * to do, and `UNMARK` removes the flag. In between, at least one of the register's owners calls `watcher` with its
    * key every few seconds, so that the work is completed even if the writer dies.
    */
-  watchMarks(watcher: (key: string) => void): void;
+  watchMarks(prefix: string, watcher: (name: string) => void): void;
   /**
    * Runs a transaction. `reply` gets the response that is stored in the transaction's record, which may come from an
    * earlier attempt.

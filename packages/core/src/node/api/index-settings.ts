@@ -3,19 +3,10 @@ import { sharedLimits } from "../../base/limits.js";
 import { quote, utf8Length } from "../../base/names.js";
 import { namesOfPointer } from "../../merging/values/paths.js";
 import type { MergeRule, MergeRules } from "../../merging/values/rules.js";
+import { shapeOf, type IndexSetting } from "../../queries/index-keys.js";
+import { EACH } from "../../queries/paths.js";
 
-export interface IndexSetting {
-  /**
-   * JSON Pointers, such as `/due`. The index is sorted by the documents' values at these paths. One of the paths may
-   * contain one `*`, which stands for each element of an array or each field of an object.
-   */
-  readonly paths: readonly string[];
-  /**
-   * If true, each key of an ordered bucket has a separate index of its own items, and a query asks only that key's
-   * owners.
-   */
-  readonly local?: boolean | undefined;
-}
+export type { IndexSetting };
 
 /** A bucket's indexes, keyed by name. */
 export type IndexSettings = Readonly<Record<string, IndexSetting>>;
@@ -27,7 +18,6 @@ export interface IndexedBucket {
   readonly ordered?: boolean | undefined;
 }
 
-export const EACH = "*";
 /**
  * The pattern of a valid index name. The name appears as a segment of a URL's path and as a command-line argument, so
  * it must not be ".." or look like an option.
@@ -65,31 +55,42 @@ export function indexSettingsProblem(indexes: unknown): string | undefined {
  */
 function settingProblem(index: unknown): string | undefined {
   if (!isRecord(index)) return 'must be an object such as {"paths":["/due"]}';
-  const { paths, local = false, ...others } = index;
+  const { paths = [], words, local = false, unique = false, ...others } = index;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) return `has no ${quote(unknown)}; known are paths and local`;
-  if (typeof local !== "boolean") return `has local ${shown(local)}, which must be true or false`;
-  if (!Array.isArray(paths) || paths.length === 0 || paths.length > sharedLimits.indexPathsMax)
-    return `needs paths: a list of 1-${sharedLimits.indexPathsMax} JSON Pointers, such as ["/due"]`;
-  for (const path of paths as unknown[])
+  if (unknown !== undefined) return `has no ${quote(unknown)}; known are paths, words, local and unique`;
+  for (const [name, flag] of Object.entries({ local, unique }))
+    if (typeof flag !== "boolean") return `has ${name} ${shown(flag)}, which must be true or false`;
+  const problem =
+    pointersProblem("paths", paths, words === undefined ? 1 : 0, sharedLimits.indexPathsMax) ??
+    (words === undefined ? undefined : pointersProblem("words", words, 1, sharedLimits.queryPathsMax));
+  if (problem !== undefined) return problem;
+  const stars = shapeOf(index)
+    .paths.flat()
+    .filter((name) => name === EACH).length;
+  if (words !== undefined && (stars > 0 || unique))
+    return `has words, and so can have neither unique nor ${EACH} in its paths`;
+  return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
+}
+
+function pointersProblem(field: string, pointers: unknown, least: number, most: number): string | undefined {
+  if (!Array.isArray(pointers) || pointers.length < least || pointers.length > most)
+    return `needs ${field}: a list of 1-${most} JSON Pointers, such as ["/due"]`;
+  for (const path of pointers as unknown[])
     if (typeof path !== "string" || path === "" || namesOfPointer(path) === undefined)
       return (
         `has the path ${shown(path)}, which is not a JSON Pointer to a field: a path begins with "/", as in ` +
         '"/due", and has "~0" for "~" and "~1" for "/" in a name'
       );
-  const stars = namesOfPaths({ paths })
-    .flat()
-    .filter((name) => name === EACH).length;
-  return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
+  return undefined;
 }
 
-/**
- * Describes the definition of the named index as text: its paths, and whether it is local. Undefined if there is no
- * such index.
- */
+/** Describes the whole definition of the named index as text. Undefined if there is no such index. */
 export function indexText(indexes: IndexSettings | undefined, name: string): string | undefined {
   const index = indexes !== undefined && Object.hasOwn(indexes, name) ? indexes[name] : undefined;
-  return index && JSON.stringify(index.paths) + (index.local === true ? " (local)" : "");
+  if (index === undefined) return undefined;
+  const { paths = [], words, local, unique } = index;
+  const notes = [words && `words ${JSON.stringify(words)}`, local && "local", unique && "unique"].filter(Boolean);
+  return JSON.stringify(paths) + (notes.length === 0 ? "" : ` (${notes.join(", ")})`);
 }
 
 /**
@@ -102,9 +103,10 @@ export function indexMismatch(name: string, declared: unknown, indexes?: IndexSe
   return `the index ${name} is declared with the paths ${declared}, but has ${actual} in the bucket; declare it under a new name, or change it with configure`;
 }
 
-/** Splits each path of a valid index into its field names: `/a/b` becomes `["a", "b"]`. */
-export function namesOfPaths({ paths }: IndexSetting): string[][] {
-  return paths.map((path) => namesOfPointer(path) as string[]);
+/** The top-level fields of a document on which an index depends. */
+export function fieldsOfIndex(index: IndexSetting): string[] {
+  const { paths, words = [] } = shapeOf(index);
+  return [...paths, ...words].map(([field]) => field as string);
 }
 
 /**
@@ -112,7 +114,7 @@ export function namesOfPaths({ paths }: IndexSetting): string[][] {
  * those whose path begins with the same top-level field as one of the index's paths.
  */
 export function rulesReaching(index: IndexSetting, rules: MergeRules = {}): [string, MergeRule][] {
-  const fields = namesOfPaths(index).map(([field]) => field);
+  const fields = fieldsOfIndex(index);
   const reaches = (field: string | undefined): boolean =>
     field === undefined || field === EACH || fields.includes(field) || fields.includes(EACH);
   return Object.entries(rules)
@@ -125,7 +127,14 @@ export function rulesReaching(index: IndexSetting, rules: MergeRules = {}): [str
  * same entries. The index's name is not part of it, so a renamed index need not be rebuilt.
  */
 export function termsOfIndex(index: IndexSetting, { merge, ordered }: IndexedBucket): string {
-  return JSON.stringify([index.paths, index.local === true, ordered === true, rulesReaching(index, merge)]);
+  const { paths = [], words, local } = index;
+  return JSON.stringify([
+    paths,
+    local === true,
+    ordered === true,
+    rulesReaching(index, merge),
+    ...(words ? [words] : []),
+  ]);
 }
 
 /**

@@ -118,7 +118,7 @@ export interface PageItem extends ItemNames {
   readonly got: Got;
   /** The size of the item's ID plus that of its stored state. */
   readonly bytes: number;
-  /** The item's position in the index. Set only in the results of an {@link IndexQuery}. */
+  /** The item's position in the secondary index, or in the order of a range or a scan. */
   readonly position?: Uint8Array | undefined;
 }
 

@@ -1,6 +1,6 @@
 /** Creates the parts of a node that read many items at once: ranges, scans, lists and indexes. */
 import { Finds } from "../indexes/finds.js";
-import { Indexes } from "../indexes/indexes.js";
+import { Indexes, type IndexesParts } from "../indexes/indexes.js";
 import { OwnIndexes } from "../indexes/own-indexes.js";
 import { KeyLister } from "../lists/key-lister.js";
 import { ChosenTombstones } from "../ranges/chosen-tombstones.js";
@@ -17,6 +17,8 @@ export interface RangeParts {
   readonly indexes: Indexes;
   readonly finds: Finds;
   readonly rangeService: RangeService;
+  /** What other readers of pages need. */
+  readonly reading: IndexesParts;
   readonly ownIndexes: OwnIndexes;
   start(): void;
 }
@@ -82,6 +84,7 @@ export function composeRanges(
     finds: new Finds(reading, indexes),
     lister: new KeyLister(reading),
     rangeService: service,
+    reading,
     ownIndexes: own,
     start: () => parts.jobs.add("deleted keys in the sorted index", tombstones.run()),
   };

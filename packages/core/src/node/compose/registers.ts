@@ -42,6 +42,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     placements,
     fence,
     buckets,
+    configuredIndexes: parts.configuredIndexes,
     replica,
     deleted,
     promises,

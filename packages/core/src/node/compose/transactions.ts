@@ -2,6 +2,7 @@
  * Creates the part of a node that runs transactions, and connects it to the registers, which call it when a read or
  * write finds a transaction's intent.
  */
+import { CHANGE_DOCUMENT, CHANGE_REGISTER } from "../queries/bulk-functions.js";
 import { FunctionCalls } from "../transactions/function-calls.js";
 import { Transactions } from "../transactions/transactions.js";
 import type { NodeOptions } from "./node-options.js";
@@ -29,5 +30,14 @@ export function composeFunctions(
   { intents }: Transactions,
   functions: NodeOptions["functions"],
 ): FunctionCalls {
-  return new FunctionCalls({ intake, coordinator, registers, intents, placements, epochs, deletedTables, functions });
+  return new FunctionCalls({
+    intake,
+    coordinator,
+    registers,
+    intents,
+    placements,
+    epochs,
+    deletedTables,
+    functions: [CHANGE_DOCUMENT, CHANGE_REGISTER, ...functions],
+  });
 }

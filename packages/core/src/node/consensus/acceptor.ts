@@ -17,6 +17,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Fence } from "../membership/placement/fence.js";
 import type { Placements } from "../membership/placement/placements.js";
+import type { ConfiguredIndexes } from "../order/configured-indexes.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
@@ -31,6 +32,7 @@ export interface AcceptorOptions {
   readonly fence: Pick<Fence, "refusal">;
   readonly replica: Pick<Replica, "glance" | "readRaw" | "modify" | "writer">;
   readonly buckets: Pick<Buckets, "isDropped">;
+  readonly configuredIndexes: Pick<ConfiguredIndexes, "uniqueOf">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly promises: Promises;
   readonly votingRights: VotingRights;
@@ -121,8 +123,11 @@ export class Acceptor {
    * Votes for a proposed state by storing it, unless the rules of consensus forbid that. `say` gets `agreed` once the
    * vote is on disk, or the reason for a refusal. `body` is the encoded form of `register`.
    */
-  accept(key: KeyId, register: Register, { body, longResults }: Accept, proposer: string, say: Say): void {
-    const { replica, buckets, deleted, promises } = this.#options;
+  accept(key: KeyId, register: Register, { body, longResults, guard }: Accept, proposer: string, say: Say): void {
+    const { replica, buckets, deleted, promises, configuredIndexes } = this.#options;
+    // A proposer that has not heard of a unique index would write without its locks (I2916).
+    const unique = configuredIndexes.uniqueOf(key.id);
+    if (unique !== undefined && unique.guard !== guard) return say(ABSTAINS);
     this.#options.answers.keep(key, longResults);
     const { partition } = key;
     const stored = (status: StoredStatus): void => {

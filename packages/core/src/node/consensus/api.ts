@@ -3,7 +3,9 @@
  * needs from transactions, streams and the clock.
  */
 import type { KeyId } from "../../base/key-id.js";
-import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { Answer, NeedsPermit, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { Permit } from "../../consensus/permits.js";
+import type { Value } from "../../consensus/register.js";
 import type { Recorder } from "../../consensus/round.js";
 import type { Outbox } from "../../consensus/streams/outbox.js";
 import type { Reply } from "../api/api.js";
@@ -43,6 +45,30 @@ export interface Intents {
    * committed, and the new one afterwards.
    */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void;
+}
+
+/** A write that would add or drop values of unique indexes. */
+export interface UniqueWrite extends Pick<NeedsPermit, "ticket" | "values" | "guard"> {
+  readonly id: Uint8Array;
+  /** When the write began, on the wall clock. It may abort younger transactions that are in its way. */
+  readonly sinceMs: number;
+  readonly deadlineAtMs: number;
+  /** If the write is part of a transaction: all of its puts and deletes. */
+  readonly together?: readonly { readonly id: Uint8Array; readonly value: Value | undefined }[] | undefined;
+}
+
+export interface HeldValues {
+  readonly permit: Permit;
+  /**
+   * Unlocks the values in the background. `isAnswered` says that the proposer has responded to a plain write with the
+   * permit, so that its outcome is final.
+   */
+  release(isAnswered: boolean): void;
+}
+
+export interface UniqueValues {
+  /** Locks a write's unique values, and checks whether other items have them. A failure has the effect `none`. */
+  hold(write: UniqueWrite, done: Reply<HeldValues>): void;
 }
 
 /**

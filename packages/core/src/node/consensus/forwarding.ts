@@ -110,6 +110,7 @@ export class Forwarding {
       ageMs,
       insists,
       revision: this.#streamedRevisionOf(id),
+      permit: operation.permit,
     };
     const dueAtMs = (): number =>
       Math.min(deadlineAtMs, Math.max(sentAtMs, this.#heardAtMs.get(member) ?? 0) + pace.patienceMs * how.patience);
@@ -148,7 +149,7 @@ export class Forwarding {
       });
     }
     const reader = new Reader(primitives.text, message.argument);
-    const operation = { function: known, argument: known.read(reader), name: message.name };
+    const operation = { function: known, argument: known.read(reader), name: message.name, permit: message.permit };
     reader.finish();
     const key = placements.keyOf(message.id);
     // If this node does not own the partition, it cannot propose. Either the sender or this node has an outdated
@@ -202,7 +203,7 @@ export class Forwarding {
         kind: result.isOutranked ? "outranked" : "failed",
         failure: { ...result.failure, effect: isProposed ? "unknown" : "none" },
       };
-    if (result.kind === "refused") return result;
+    if (result.kind === "refused" || result.kind === "needs-permit") return result;
     const seen = result.seen && this.#encoded((writer) => encodeRegister(writer, { ...NO_REGISTER, ...result.seen }));
     return { ...result, seen: seen ?? NOT_SEEN };
   }
@@ -224,6 +225,7 @@ export class Forwarding {
     }
     const { ending } = reply;
     if (ending.kind === "elsewhere") return { elsewhere: ending.proposer };
+    if (ending.kind === "needs-permit") return ending;
     if ("failure" in ending)
       return ending.kind === "refused"
         ? { kind: "refused", failure: ending.failure }

@@ -8,6 +8,7 @@ import { NO_REGISTER } from "../../consensus/register.js";
 import { SHOW } from "../../consensus/transactions/record-functions.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
+import type { HeldValues } from "./api.js";
 import type { PendingOperation } from "./pending-operation.js";
 import type { Registers } from "./registers.js";
 
@@ -50,17 +51,20 @@ export function readLastWritten(registers: Registers, { key, deadlineAtMs }: Req
 
 /**
  * Runs a write on a register. If a transaction's intent blocks it, this waits until the intent is resolved, and runs
- * the write again. `blockedAtMs` is the time at which the write was first blocked.
+ * the write again. It does the same after getting a permit for unique values, which are then `held`. `blockedAtMs` is
+ * the time at which the write first had to wait.
  */
 export function runPastIntents(
   registers: Registers,
   pending: PendingOperation,
   reply: Reply<Done>,
   blockedAtMs?: number,
+  held?: HeldValues,
 ): void {
   const { intents, stats } = registers;
   const failed = (failure: Failure): void => reply({ ok: false, failure });
   pending.run((outcome) => {
+    held?.release(outcome.ok);
     if (!outcome.ok) return reply(outcome);
     const answer = outcome.value;
     if (answer.kind === "done") return reply(ok(answer));
@@ -75,7 +79,15 @@ export function runPastIntents(
       return failed(code === "clock-skew" ? pending.failed(answer.failure) : answer.failure);
     }
     const sinceMs = blockedAtMs ?? pending.parts.environment.clock.wallMs();
-    intents.clear(pending.key.id, answer.seen, sinceMs, pending.deadlineAtMs, (cleared) => {
+    const { key, deadlineAtMs } = pending;
+    if (answer.kind === "needs-permit") {
+      return registers.uniqueValues.hold({ ...answer, id: key.id, sinceMs, deadlineAtMs }, (locked) => {
+        if (!locked.ok) return failed(pending.failed(locked.failure));
+        pending.operation = { ...pending.operation, permit: locked.value.permit };
+        runPastIntents(registers, pending, reply, sinceMs, locked.value);
+      });
+    }
+    intents.clear(key.id, answer.seen, sinceMs, deadlineAtMs, (cleared) => {
       if (cleared.ok) runPastIntents(registers, pending, reply, sinceMs);
       else failed(pending.failed({ ...cleared.failure, effect: "none" }));
     });

@@ -74,7 +74,7 @@ export class PendingOperation implements Job {
   constructor(
     readonly parts: PendingOperationParts,
     readonly key: KeyId,
-    readonly operation: Operation,
+    public operation: Operation,
     public isRetry: boolean,
     readonly beganAtMs: number,
     readonly deadlineAtMs: number,
@@ -84,7 +84,7 @@ export class PendingOperation implements Job {
 
   /**
    * Runs the operation until it has a result or its deadline passes. If the result is `blocked` by a transaction's
-   * intent, the caller may call this again.
+   * intent, or needs a permit, the caller may call this again.
    */
   run(done: Reply<Answer>): void {
     this.#done = done;

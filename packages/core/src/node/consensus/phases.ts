@@ -34,6 +34,8 @@ export interface Subject {
   readonly tenure: Tenure;
   readonly key: KeyId;
   readonly jobs: readonly Traceable[];
+  /** As in `Accept`. */
+  readonly guard?: number | undefined;
 }
 
 export class Phases {
@@ -87,7 +89,7 @@ export class Phases {
    * node's vote fails, its term ends, because the others may have chosen a state that it lacks.
    */
   accept(
-    { tenure, key, jobs }: Subject,
+    { tenure, key, jobs, guard }: Subject,
     { proposal: register, longResults }: Pick<Round, "proposal" | "longResults">,
     decided: (retryReason: RetryReason | undefined) => void,
     done: (retryReason: RetryReason | undefined) => void,
@@ -125,7 +127,7 @@ export class Phases {
     const deadline = deadlines.at(clock.monotonicMs() + PATIENCE_MS, () => hear(self, SILENT));
     this.#writer.reset();
     encodeRegister(this.#writer, register);
-    const accept = { id: key.id, body: this.#copies.copy(this.#writer.view()), longResults };
+    const accept = { id: key.id, body: this.#copies.copy(this.#writer.view()), longResults, guard };
     const { all } = placements.of(key.partition);
     for (const member of all) owners.accept(member, key, register, accept, member === self ? { hear } : listener);
     for (const set of tenure.electorate.writers) {

@@ -19,6 +19,7 @@ import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { ConfiguredIndexes } from "../order/configured-indexes.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
@@ -34,6 +35,7 @@ export interface ProposerOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "stamp" | "ageDoubtMs">;
   readonly buckets: Pick<Buckets, "floorOf" | "isDropped" | "kindOf" | "nameOf">;
+  readonly configuredIndexes: Pick<ConfiguredIndexes, "uniqueOf">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly replica: Pick<Replica, "glance" | "modify">;
   readonly terms: Terms;
@@ -186,7 +188,7 @@ export class Proposer {
       decided(retryReason);
       goOn(retryReason);
     };
-    const subject = { tenure, key, jobs };
+    const subject = { tenure, key, jobs, guard: round.setting.unique?.guard };
     const accept = (): void => {
       stats.rounds++;
       phases.accept(subject, round, decided, goOn);
@@ -234,6 +236,8 @@ export class Proposer {
       receiptsMax: receiptsMaxOf(base, settings.receiptsMax),
       recorder: outboxes.recorderOf(key.id),
       floorOf: outboxes.floorOf,
+      unique: this.#options.configuredIndexes.uniqueOf(key.id)?.ruleFor(key.id),
+      tickets: tenure.tickets,
       primitives,
     });
   }

@@ -18,7 +18,7 @@ import type { CallRecord } from "../api/request.js";
 import type { Placements } from "../membership/placement/placements.js";
 import { Acceptor, type AcceptorOptions } from "./acceptor.js";
 import { Answers } from "./answers.js";
-import type { Intents, Outboxes, RegisterAccess } from "./api.js";
+import type { Intents, Outboxes, RegisterAccess, UniqueValues } from "./api.js";
 import { BallotSearch, type BallotSearchOptions } from "./ballot-search.js";
 import { PendingOperation, type PendingOperationParts } from "./pending-operation.js";
 import { Forwarding, type ForwardingOptions } from "./forwarding.js";
@@ -30,6 +30,7 @@ import { Proposer, type ProposerOptions } from "./proposer.js";
 import { Reader } from "./reader.js";
 import { RecentPurges } from "./recent-purges.js";
 import { Stalls } from "./stalls.js";
+import { SystemRegisters } from "./system-registers.js";
 import { Terms, type TermsOptions } from "./terms.js";
 
 type Own =
@@ -70,13 +71,15 @@ export class Registers implements RegisterAccess {
   };
   /**
    * Handles the reads and writes that find a transaction's intent on their key. Like `outboxes`, which publishes
-   * changes to streams, it is set after construction, because transactions and streams are themselves built on
+   * changes to streams, and `uniqueValues`, it is set after construction, because all three are themselves built on
    * registers.
    */
   intents!: Intents;
   outboxes!: Outboxes;
+  uniqueValues!: UniqueValues;
   readonly answers: Answers;
   readonly purges: RecentPurges;
+  readonly system: SystemRegisters;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
   readonly #parts: PendingOperationParts;
@@ -90,6 +93,7 @@ export class Registers implements RegisterAccess {
     const pace = new Pace(clock, stalls);
     this.answers = new Answers(options);
     this.purges = new RecentPurges(this, options.environment);
+    this.system = new SystemRegisters(this, options.environment.primitives);
     const acceptor = new Acceptor({ ...options, proposers, answers: this.answers });
     const owners = new Owners({ ...options, acceptor, proposers, pace });
     const terms = new Terms({ ...options, proposers, owners, pace, stats });

@@ -11,6 +11,7 @@ import type { Scope } from "../../base/scope.js";
 import type { Cancel, Task } from "../../base/task.js";
 import { compareTerms, NO_BALLOT, termAfter, type Ballot, type Term } from "../../consensus/ballot.js";
 import type { Electorate } from "../../consensus/majorities.js";
+import { Tickets } from "../../consensus/permits.js";
 import type { Placement } from "../../ring/placement.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
@@ -77,6 +78,7 @@ export class Tenure {
    */
   catchUpAtMs = 0;
   stopCatchUp: Cancel | undefined;
+  readonly tickets: Tickets;
 
   constructor(
     readonly partition: number,
@@ -84,7 +86,9 @@ export class Tenure {
     readonly electorate: Electorate,
     /** When this node began to ask the owners to promise this term, on the monotonic clock. */
     readonly beganAtMs: number,
-  ) {}
+  ) {
+    this.tickets = new Tickets(term);
+  }
 
   hasProposed({ ballot }: { readonly ballot: Ballot }): boolean {
     return compareTerms(ballot, this.term) === 0;

@@ -4,13 +4,13 @@
  * match (I1240).
  */
 import type { TextCodec } from "../../base/bytes.js";
-import { isLost } from "../../base/json-text.js";
 import { compareDecimals, JsonNumber, type Decimal } from "../../merging/values/decimal.js";
 import { isJsonList, isJsonNumber, parseJson, type Json } from "../../merging/values/json.js";
+import type { IndexShape } from "../../queries/index-keys.js";
+import { valuesAt } from "../../queries/paths.js";
+import { meaningOf } from "../../queries/values.js";
 import type { FindQuery } from "../api/bucket-indexes.js";
-import { namesOfPaths, type IndexSetting } from "../api/index-settings.js";
 import type { IndexedValue } from "../api/ranges.js";
-import { valuesAt } from "../order/document-indexes.js";
 
 export interface ExactBound {
   readonly kind: "equal" | "start" | "end";
@@ -23,7 +23,7 @@ export interface ExactBound {
  * Returns those numbers in a valid query that a double cannot distinguish from their neighbors, and that must be
  * compared digit by digit. Most queries have none.
  */
-export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, index: IndexSetting): ExactBound[] {
+export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, { paths }: IndexShape): ExactBound[] {
   const parsed = digits === undefined ? undefined : parseJson(digits);
   const written = parsed?.ok === true && isJsonList(parsed.value) ? parsed.value.flat() : [];
   return [...equal, start, end].flatMap((double, at): ExactBound[] => {
@@ -32,7 +32,7 @@ export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, ind
     const number = isJsonNumber(given) ? meaningOf(given) : double;
     if (typeof number === "number" && Math.abs(number) <= Number.MAX_SAFE_INTEGER) return [];
     const kind = at < equal.length ? "equal" : at === equal.length ? "start" : "end";
-    return [{ kind, names: namesOfPaths(index)[Math.min(at, equal.length)] as string[], number }];
+    return [{ kind, names: paths[Math.min(at, equal.length)] as string[], number }];
   });
 }
 
@@ -57,13 +57,4 @@ export function meetsExactly(
   const numbersAt = ({ names }: ExactBound): Decimal[] =>
     parsed.ok ? valuesAt(parsed.value, names).filter(isJsonNumber).map(meaningOf) : [];
   return bounds.every((bound) => numbersAt(bound).some((stored) => meets(bound, stored)));
-}
-
-/**
- * Returns a JSON number as a plain double if that loses nothing, and otherwise keeps all its digits. Nothing is lost if
- * the text is just the nearest double printed with more digits: some languages write the double 0.1 as
- * 0.10000000000000001. See `isLost`.
- */
-function meaningOf(number: Decimal): Decimal {
-  return typeof number === "number" || isLost(number.text) ? number : Number(number.text);
 }

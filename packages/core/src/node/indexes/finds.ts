@@ -10,7 +10,7 @@ import { bareCursor, boundCursor, type ListName } from "../../ordering/list-curs
 import { cursorBehind, restAt } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { FindQuery, FoundPage } from "../api/bucket-indexes.js";
-import { EACH, indexMismatch, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
+import { indexMismatch, indexNameProblem } from "../api/index-settings.js";
 import { peerIdOf, type IndexDefinition, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
@@ -83,22 +83,16 @@ export class Finds {
 
   #plan(asked: FindQuery, kind: KeyKind): Outcome<Search> {
     const { bucket, key, limit, cursor, reverse = false } = asked;
-    const all = this.parts.configuredIndexes.named(bucket);
-    const index = all.find(({ name }) => name === asked.index);
-    if (index === undefined) {
-      const known = all.length === 0 ? "it has none" : `it has ${all.map(({ name }) => name).join(", ")}`;
-      return fail("not-found", `the bucket ${bucket} has no index ${asked.index}; ${known}`);
-    }
-    const other = indexMismatch(index.name, asked.declared, { [index.name]: index });
-    if (other !== undefined) return fail("bad-parameter", other);
-    const problem = mismatchOf(asked, index);
-    if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
+    const named = namedIndex(asked, this.parts.configuredIndexes.named(bucket));
+    if (!named.ok) return named;
+    const index = named.value;
+    if (index.words !== undefined) return fail("bad-parameter", `the index ${index.name} has words: pass a search`);
     // A query of a local index is limited to the items of one key, `key`. Such an index sorts its entries by that key
     // first, so put it in front of the values that must be equal. Passing it as `IndexQuery.key` is not enough: that
     // only selects the owners to ask, and they store the items of other keys too.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
     const bounds = boundsOfFilter(asked);
-    const exact = exactBoundsOf(asked, index);
+    const exact = exactBoundsOf(asked, index.shape);
     // The index stores numbers as doubles, and a number just below the query's exclusive upper bound `end` may round to
     // the same double as `end`. So extend the range to include that double. The exact comparison of each match then
     // drops the numbers that are not below `end`.
@@ -107,7 +101,7 @@ export class Finds {
     // A cursor is valid only for the query that returned it, which `list` identifies. Name the index there by its paths
     // rather than by its ID. The ID also depends on the bucket's merge rules, since they determine the merged values
     // that are indexed, and a cursor should stay valid when those rules change.
-    const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
+    const list = ["find", bucket, index.paths ?? [], equal, asked.prefix ?? null, reverse] as const;
     const plan = this.indexes.plan(query, kind);
     const span = cursor === undefined ? plan.span : restAt(plan.span, plan.head, bareCursor(list, cursor) ?? "");
     return span === undefined
@@ -116,19 +110,42 @@ export class Finds {
   }
 }
 
+type Naming = Omit<FindQuery, "limit">;
+
+/** Finds the index that a query names among `all` of its bucket, and checks that the query fits it. */
+export function namedIndex(asked: Naming, all: readonly ConfiguredIndex[]): Outcome<ConfiguredIndex> {
+  const index = all.find(({ name }) => name === asked.index);
+  if (index === undefined) {
+    const known = all.length === 0 ? "it has none" : `it has ${all.map(({ name }) => name).join(", ")}`;
+    return fail("not-found", `the bucket ${asked.bucket} has no index ${asked.index}; ${known}`);
+  }
+  const other = indexMismatch(index.name, asked.declared, { [index.name]: index });
+  if (other !== undefined) return fail("bad-parameter", other);
+  const problem = mismatchOf(asked, index);
+  return problem === undefined ? ok(index) : fail("bad-parameter", `the index ${index.name} ${problem}`);
+}
+
 /**
  * Says why the query does not fit the index, or returns undefined if it does. The caller puts "the index NAME" before
  * the text.
  */
-function mismatchOf({ key, equal = [], prefix, start, end }: FindQuery, index: ConfiguredIndex): string | undefined {
-  const { paths, local = false } = index;
+function mismatchOf({ key, equal = [], prefix, start, end }: Naming, index: ConfiguredIndex): string | undefined {
+  const {
+    paths = [],
+    words,
+    local = false,
+    shape: { listed },
+  } = index;
   if (local && key === undefined) return "is local, so a search needs the key whose items it lists";
   if (!local && key !== undefined) return "is not local, so it is searched in the whole bucket, without a key";
   if (equal.length > paths.length)
     return `has only the paths ${paths.join(", ")}, and equal has ${equal.length} values`;
   if (equal.length === paths.length && [prefix, start, end].some((bound) => bound !== undefined))
     return `has no path left for prefix, start or end, because equal has a value for each of ${paths.join(", ")}`;
-  const listed = namesOfPaths(index).findIndex((names) => names.includes(EACH));
+  if (words !== undefined)
+    return equal.length === paths.length
+      ? undefined
+      : `has words, so equal needs a value for each of ${paths.join(", ")}`;
   if (listed < equal.length) return undefined;
   return `has an entry for each element at ${paths[listed]}, so equal needs a value for each of ${paths.slice(0, listed + 1).join(", ")}`;
 }

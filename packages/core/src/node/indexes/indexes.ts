@@ -294,7 +294,6 @@ export class Indexes implements IndexReads {
         const { key } = item;
         const isHere = (indexKey: readonly string[]): boolean =>
           equalBytes(indexPosition(primitives.text, indexKey, name), position);
-        item.position = position;
         return shownValues(primitives, item.state, definition).some((value) =>
           definition.keysOf(value, key).some(isHere),
         );

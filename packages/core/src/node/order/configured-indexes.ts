@@ -4,15 +4,18 @@
  */
 import type { Primitives } from "../../base/primitives.js";
 import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
+import { shapeOf, type IndexShape } from "../../queries/index-keys.js";
 import type { BucketConfig } from "../api/api.js";
 import type { IndexSetting } from "../api/index-settings.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Releases } from "../membership/members/releases.js";
 import { documentIndexes } from "./document-indexes.js";
+import { UniqueIndexes } from "./unique-indexes.js";
 
 export interface ConfiguredIndex extends IndexSetting {
   readonly name: string;
+  readonly shape: IndexShape;
   readonly definition: IndexDefinition;
 }
 
@@ -20,6 +23,7 @@ interface Derived {
   readonly release02: TimeOfRelease02 | undefined;
   readonly named: readonly ConfiguredIndex[];
   readonly definitions: readonly IndexDefinition[];
+  readonly unique: UniqueIndexes | undefined;
 }
 
 const NONE: readonly never[] = [];
@@ -33,7 +37,7 @@ export class ConfiguredIndexes {
    */
   constructor(
     readonly primitives: Primitives,
-    readonly buckets: Pick<Buckets, "indexed">,
+    readonly buckets: Pick<Buckets, "indexed" | "nameOf">,
     readonly releases: Pick<Releases, "timeOfRelease02">,
     readonly ofTables: IndexesOf | undefined,
   ) {}
@@ -45,6 +49,11 @@ export class ConfiguredIndexes {
     return this.#of(bucket)?.named ?? NONE;
   }
 
+  /** The unique indexes of the bucket that a register's id names, if it has any. */
+  uniqueOf(id: Uint8Array): UniqueIndexes | undefined {
+    return this.buckets.indexed.size === 0 ? undefined : this.#of(this.buckets.nameOf(id))?.unique;
+  }
+
   #of(bucket: string): Derived | undefined {
     const { indexed } = this.buckets;
     const config = indexed.size === 0 ? undefined : indexed.get(bucket);
@@ -53,13 +62,15 @@ export class ConfiguredIndexes {
     const release02 = this.releases.timeOfRelease02;
     if (known !== undefined && known.release02 === release02) return known;
     const byName = documentIndexes(this.primitives, config, release02);
-    const named = Object.entries(config.indexes ?? {}).map(([name, { paths, local }]) => ({
+    const named = Object.entries(config.indexes ?? {}).map(([name, setting]) => ({
+      ...setting,
       name,
-      paths,
-      local,
+      shape: shapeOf(setting),
       definition: byName.get(name) as IndexDefinition,
     }));
-    const derived = { release02, named, definitions: [...new Set(byName.values())] };
+    const uniques = named.filter(({ unique }) => unique === true);
+    const unique = uniques.length === 0 ? undefined : new UniqueIndexes(this.primitives, uniques);
+    const derived = { release02, named, definitions: [...new Set(byName.values())], unique };
     this.#derived.set(config, derived);
     return derived;
   }

@@ -6,13 +6,15 @@ import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { mergedOnce } from "../../base/computation.js";
 import type { Primitives } from "../../base/primitives.js";
 import { showDocument } from "../../merging/read/document.js";
-import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "../../merging/values/json.js";
+import { isJsonObject, memberOf, sameJson, type Json } from "../../merging/values/json.js";
 import { withReleases, type TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import { bytesOfText } from "../../merging/record/contents.js";
-import { partOfValue } from "../../ordering/index-values.js";
+import { indexKeysOf, shapeOf } from "../../queries/index-keys.js";
+import { EACH, type Names } from "../../queries/paths.js";
+import { unicodeVersion } from "../../queries/words.js";
 import { kindOfValue } from "../../versions/reading/conflict.js";
 import type { Sibling } from "../../versions/sibling.js";
-import { EACH, namesOfPaths, rulesReaching, termsOfIndex, type IndexedBucket } from "../api/index-settings.js";
+import { fieldsOfIndex, rulesReaching, termsOfIndex, type IndexedBucket } from "../api/index-settings.js";
 import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 
 /**
@@ -31,10 +33,7 @@ const MERGE_VERSION = 6;
  * JSON value, or omits some that earlier releases computed.
  */
 const PEER_VERSION = 1;
-const PLACE_IN_LIST = /^(?:0|[1-9]\d*)$/;
 const NO_KEYS: readonly never[] = [];
-
-type Names = readonly string[];
 
 /**
  * Builds the definition of each index in a bucket's settings, keyed by the index's name. Indexes that differ only in
@@ -50,7 +49,7 @@ export function documentIndexes(
 ): Map<string, IndexDefinition> {
   const named = Object.entries(bucket.indexes ?? {});
   const { merge: rules = {}, ordered = false } = bucket;
-  const fields = [...new Set(named.flatMap(([, index]) => namesOfPaths(index).map(([field]) => field as string)))];
+  const fields = [...new Set(named.flatMap(([, index]) => fieldsOfIndex(index)))];
   const hasRule = named.some(([, index]) => rulesReaching(index, rules).length > 0);
 
   const mergedOf = (_: unknown, versions: readonly Sibling[]): IndexedValue | undefined => {
@@ -77,14 +76,14 @@ export function documentIndexes(
       const terms = JSON.stringify([version, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
       return primitives.hash64(bytesOfText(terms, primitives.text)).toString(16);
     };
-    const id = idAt(MERGE_VERSION);
+    const id = idAt(MERGE_VERSION) + (index.words === undefined ? "" : `u${unicodeVersion()}`);
     const peerId = idAt(PEER_VERSION);
-    const paths = namesOfPaths(index);
+    const shape = shapeOf(index);
     const isLocal = index.local === true;
     const keysOf: IndexDefinition["keysOf"] = (value, key) => {
       const json = documentIn(value, primitives.text);
       if (json === undefined) return NO_KEYS;
-      const keys = keysIn(json, paths);
+      const keys = indexKeysOf(json, shape);
       for (const parts of keys) {
         if (isLocal) parts.unshift(key);
         // Add the key as a part of its own, so that ties are sorted by key. The item's ID, which follows the parts,
@@ -97,40 +96,6 @@ export function documentIndexes(
     definitions.set(name, byId.get(id) as IndexDefinition);
   }
   return definitions;
-}
-
-/**
- * Computes a document's index keys, each with one part per path. Normally there is one index key. If a path has a `*`,
- * there is one for each distinct value that the `*` matches.
- */
-function keysIn(json: Json, paths: readonly Names[]): string[][] {
-  const listed = paths.findIndex((names) => names.includes(EACH));
-  const parts = paths.map((names, at) => (at === listed ? "" : partOfValue(valueAt(json, names))));
-  if (listed < 0) return [parts];
-  const distinct = new Set(valuesAt(json, paths[listed] as Names).map(partOfValue));
-  return Array.from(distinct, (part) => parts.with(listed, part));
-}
-
-/**
- * The values of a document at a path. Without a `*` that is one value, which is undefined if the path does not exist.
- * With a `*`, it is one for each array element or object field at that place.
- */
-export function valuesAt(json: Json, names: Names): (Json | undefined)[] {
-  const at = names.indexOf(EACH);
-  if (at < 0) return [valueAt(json, names)];
-  const parent = valueAt(json, names.slice(0, at));
-  const below = names.slice(at + 1);
-  const children = isJsonList(parent) ? parent : isJsonObject(parent) ? Object.values(parent) : NO_KEYS;
-  return children.map((child) => valueAt(child, below));
-}
-
-function valueAt(json: Json, names: Names): Json | undefined {
-  let value: Json | undefined = json;
-  for (const name of names) {
-    if (isJsonList(value)) value = PLACE_IN_LIST.test(name) ? value[Number(name)] : undefined;
-    else value = isJsonObject(value) ? memberOf(value, name) : undefined;
-  }
-  return value;
 }
 
 /**

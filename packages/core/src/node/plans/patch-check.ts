@@ -17,7 +17,7 @@ export function checkPatch(
   bucket: BucketConfig,
   reply: Reply<undefined>,
 ): (() => void) | undefined {
-  const problem = patch.type === KVORUM_PATCH_TYPE ? bucketProblem(bucket) : undefined;
+  const problem = patch.type === KVORUM_PATCH_TYPE ? patchBucketProblem(bucket) : undefined;
   if (problem !== undefined) {
     reply(fail("bad-parameter", problem));
     return undefined;
@@ -25,7 +25,7 @@ export function checkPatch(
   return compute(primitives, CHECK_PATCH, { patch, bucket: { name, rules: bucket.merge ?? {} } }, reply);
 }
 
-function bucketProblem({ conflicts, changes }: BucketConfig): string | undefined {
+export function patchBucketProblem({ conflicts, changes }: BucketConfig): string | undefined {
   if (conflicts === "lww")
     return 'this bucket keeps only the newest of concurrent writes, so counters and sets would lose changes: give it the setting {"conflicts":"siblings"}';
   if (changes === "off")

@@ -375,6 +375,7 @@ export class PageRead {
           if (item === null && source.stopsAtMiss === true) return end(false);
           if (item === null) continue;
           source.taken?.(candidate);
+          item.position = candidate.position;
           this.#items.push(item);
           this.#bytes += item.bytes;
         }

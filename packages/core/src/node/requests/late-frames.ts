@@ -5,11 +5,12 @@
  * in the node's own process sends no frames, so its requests are never late.
  */
 import { fail } from "../../base/failure.js";
+import { isBulk } from "../../base/query-action.js";
 import type { Requester } from "../../base/requester.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Hangup } from "../../ports/hangup.js";
 import type { Link } from "../../ports/network.js";
-import type { Message } from "../../wire/messages.js";
+import type { ClientQuery, Message } from "../../wire/messages.js";
 import type { Moment } from "../../wire/routing-messages.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Pauses } from "../membership/clock/pauses.js";
@@ -62,6 +63,10 @@ const CHANGING: ReadonlySet<Message["kind"]> = new Set([
  */
 const ASK_ANOTHER = fail("stopping", WAITED_THROUGH_PAUSE.failure.detail);
 
+function isBulkChange(message: Message): message is ClientQuery {
+  return message.kind === "client-query" && isBulk(message.action);
+}
+
 export class LateFrames {
   /**
    * The node responds `send-again` to a request that may be too old to run. A client that is still waiting sends the
@@ -81,8 +86,9 @@ export class LateFrames {
    * it long ago. A request to change or delete a bucket first gets `send-again`, and runs only if its client repeats
    * it. Neither response reveals anything about a bucket, so they are given before permissions are checked.
    */
-  answerAtArrival({ kind }: Message, link: Link): Message | undefined {
-    if (link.inProcess !== undefined || !CHANGING.has(kind)) return undefined;
+  answerAtArrival(message: Message, link: Link): Message | undefined {
+    const { kind } = message;
+    if (link.inProcess !== undefined || !(CHANGING.has(kind) || isBulkChange(message))) return undefined;
     if (this.options.pauses.mayHaveDelayed()) {
       const { failure } = link.hello.role === "member" ? ASK_ANOTHER : WAITED_THROUGH_PAUSE;
       return { kind: "failed", failure };
@@ -110,7 +116,7 @@ export class LateFrames {
         ? buckets.isDeletedSince(message.id, heard)
         : message.kind === "transact"
           ? message.operations.some(({ bucket }) => buckets.isBucketDeletedSince(bucket, heard))
-          : (message.kind === "client-puts" || message.kind === "client-watch") &&
+          : (message.kind === "client-puts" || message.kind === "client-watch" || isBulkChange(message)) &&
             buckets.isBucketDeletedSince(message.bucket, heard);
     return isStale ? this.#sendAgain(0) : undefined;
   }

@@ -5,6 +5,7 @@
 import type { Caller } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { isBulk, type QueryAction } from "../../base/query-action.js";
 import { isWrite, operationFailure, valueBytesOf, type Operation } from "../../base/transaction.js";
 import type { Message, PutCommand } from "../../wire/messages.js";
 import { writeKindOf } from "../../wire/put-messages.js";
@@ -23,6 +24,10 @@ export function workOfPut({ value, changes, document }: Written): Work {
 
 export function workOfTransaction(operations: readonly Operation[]): Work {
   return { writes: operations.filter(isWrite).length, weight: operations.length, bytes: valueBytesOf(operations) };
+}
+
+export function workOfQuery({ action, body }: { readonly action: QueryAction; readonly body: string }): Work {
+  return isBulk(action) ? { writes: limits.grantStepItems, weight: PAGE_WEIGHT, bytes: body.length } : PAGE_WORK;
 }
 
 /**
@@ -44,6 +49,8 @@ export function workOf(message: Message): Work | undefined {
       return workOfPut(message);
     case "transact":
       return workOfTransaction(message.operations);
+    case "client-query":
+      return workOfQuery(message);
     default:
       return PAGE_WORK;
   }

@@ -87,8 +87,8 @@ export class FunctionCalls implements Functions {
     return this.#options.registers.earliestMs();
   }
 
-  watchMarks(watcher: (key: string) => void): void {
-    this.#options.intents.onMark = watcher;
+  watchMarks(prefix: string, watcher: (name: string) => void): void {
+    this.#options.intents.markWatchers.set(prefix, watcher);
   }
 
   read(request: Request, reply: Reply<Seen>): void {

@@ -57,11 +57,11 @@ export class MetIntents implements Intents {
   #tidying = 0;
   /**
    * A task of several steps, such as creating a DynamoDB table, can flag its register in the system bucket as
-   * unfinished, by writing it with the function `WRITE_MARKED` (consensus/marks.ts). Background work calls this
-   * callback with the key of each flagged register that it finds, so that the task can be completed even if the node
-   * that began it has died.
+   * unfinished, by writing it with the function `WRITE_MARKED` (consensus/marks.ts). Background work calls the
+   * watcher of its key's prefix with the rest of the key, so that the task can be completed even if the node that began
+   * it has died.
    */
-  onMark: (key: string) => void = () => {};
+  readonly markWatchers = new Map<string, (name: string) => void>();
 
   constructor(
     readonly environment: Environment,
@@ -182,12 +182,16 @@ export class MetIntents implements Intents {
    * - In a transaction's record, it says that the transaction is unfinished. If the transaction is old enough, this
    *   node finishes it.
    * - In another register of the system bucket, it is a flag that says that a task of several steps, such as creating a
-   *   DynamoDB table, is unfinished. The register's key is passed to `onMark`, which completes the task.
+   *   DynamoDB table, is unfinished. The register's key is passed to one of the `markWatchers`, which completes the task.
    * - In an ordinary key, it is a transaction's intent. It is resolved if that transaction is decided.
    */
   tidy(id: Uint8Array, content: Content): void {
     const marked = this.#markedKeyOf(id);
-    if (marked !== undefined) return this.onMark(marked);
+    if (marked !== undefined) {
+      for (const [prefix, watcher] of this.markWatchers)
+        if (marked.startsWith(prefix)) watcher(marked.slice(prefix.length));
+      return;
+    }
     if (this.#tidying >= TIDYING_MAX) return;
     const { clock, primitives } = this.environment;
     this.#tidying++;

@@ -8,7 +8,7 @@ import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import { WRITE } from "../../consensus/functions.js";
-import type { Answer } from "../../consensus/operation.js";
+import type { Answer, Seen } from "../../consensus/operation.js";
 import { TRANSACTION_NAME_BYTES, type Attempt, type Verdict } from "../../consensus/transactions/intent.js";
 import { RESOLVE } from "../../consensus/transactions/key-functions.js";
 import { BEGIN, DECIDE, FINISH, REOPEN, SHOW } from "../../consensus/transactions/record-functions.js";
@@ -183,7 +183,7 @@ export class Records {
     const answer = outcome.value;
     if (answer.kind === "refused") return { ok: false, failure: answer.failure };
     if (answer.kind === "done") return ok({ record: changed(answer.result), isChanged: true });
-    const { content } = answer.seen;
+    const { content } = answer.seen as Seen;
     return ok({ record: recordIn(this.primitives.text, content), isChanged: false, version: content.version });
   }
 

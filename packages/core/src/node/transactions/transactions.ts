@@ -22,7 +22,7 @@ import { allMessages } from "../../wire/all-messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
-import type { RegisterAccess } from "../consensus/api.js";
+import type { RegisterAccess, UniqueValues } from "../consensus/api.js";
 import { BUCKET_DELETED } from "../consensus/retry-reason.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
@@ -43,7 +43,11 @@ import type { Written } from "../../merging/write/value-check.js";
 
 export interface TransactionsOptions {
   readonly environment: Environment;
-  readonly registers: RegisterAccess & { readonly versions: VersionTexts; readonly purges: RecentPurges };
+  readonly registers: RegisterAccess & {
+    readonly versions: VersionTexts;
+    readonly purges: RecentPurges;
+    readonly uniqueValues: UniqueValues;
+  };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable" | "seemsAlive">;
   readonly buckets: Pick<
     Buckets,
@@ -270,6 +274,13 @@ export class Transactions {
       verdict: reserved && droppingAll(reserved),
       request: isNamed ? primitives.hash64(this.#encode({ kind: "transact", operations })) : 0n,
       steps,
+      unique: {
+        values: this.#options.registers.uniqueValues,
+        writes: () =>
+          steps
+            .filter((_, at) => isWrite(operations[at] as Operation))
+            .map(({ id, argument }) => ({ id, value: argument.value })),
+      },
       deletedAtMs: steps.flatMap(({ id }, at) =>
         isWrite(operations[at] as Operation) ? stampMs(buckets.recentDeletionOf(id)) : [],
       ),

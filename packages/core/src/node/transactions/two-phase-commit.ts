@@ -11,10 +11,12 @@ import { AT_RECORD } from "../../base/names.js";
 import { all, first, run, sleep, waitFor, type Task } from "../../base/task.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Answer, RegisterFunction } from "../../consensus/operation.js";
+import type { Permit } from "../../consensus/permits.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
 import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
+import type { HeldValues, UniqueValues, UniqueWrite } from "../consensus/api.js";
 import { CONFLICT, type Turn } from "../updates/key-lines.js";
 import { type MetIntents, type Waiter } from "./met-intents.js";
 import type { Stepped } from "./records.js";
@@ -71,6 +73,8 @@ export interface Plan<Argument> {
   readonly verdict: Verdict | undefined;
   /** If the steps' results together exceed this size, no further step begins, and the transaction is refused. */
   readonly resultBytesMax: number;
+  /** What the transaction needs to change values of unique indexes. The tables of the DynamoDB API have none. */
+  readonly unique?: { readonly values: UniqueValues; readonly writes: () => UniqueWrite["together"] };
   /** Whether the bucket of any of the keys has a change stream. */
   readonly isStreamed?: boolean;
   /**
@@ -137,6 +141,8 @@ export class TwoPhaseCommit<Argument> {
    */
   #mayCommit: boolean;
   #turn: Turn | undefined;
+  /** The unique values that the present attempt has locked. */
+  readonly #held: HeldValues[] = [];
 
   /** `done` gets the response that is stored in the transaction's record, which may come from an earlier request. */
   constructor(
@@ -179,6 +185,7 @@ export class TwoPhaseCommit<Argument> {
     }
     for (;;) {
       const ending = yield* this.#attempt();
+      for (const held of this.#held.splice(0)) held.release(false);
       if (ending !== "again") return ending;
     }
   }
@@ -299,8 +306,9 @@ export class TwoPhaseCommit<Argument> {
     const { intents, deadlineAtMs } = this;
     const attempt = { name: this.plan.name, begun: record.begun };
     let { verdict } = this.plan;
+    let permit: Permit | undefined;
     for (;;) {
-      const operation = { function: step.function, argument: { attempt, argument: step.argument, verdict } };
+      const operation = { function: step.function, argument: { attempt, argument: step.argument, verdict }, permit };
       const outcome = yield* waitFor<Outcome<Answer>>("a key", (done) =>
         intents.records.registers.run(step.id, operation, deadlineAtMs, done),
       );
@@ -310,7 +318,12 @@ export class TwoPhaseCommit<Argument> {
         const refused = { ok: false, failure: answer.failure } as const;
         return this.plan.isRefusal(answer.failure) ? ok(refused) : refused;
       }
-      if (answer.kind === "done") {
+      if (answer.kind === "needs-permit") {
+        const held = yield* this.#hold({ ...answer, id: step.id, sinceMs: record.firstAtMs, deadlineAtMs });
+        if (!held.ok) return held;
+        this.#held.push(held.value);
+        ({ permit } = held.value);
+      } else if (answer.kind === "done") {
         const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
         if (claimed !== undefined) return ok(ok(claimed));
         // This write to the key has only resolved another transaction's intent, and has not stored this transaction's
@@ -326,6 +339,12 @@ export class TwoPhaseCommit<Argument> {
         verdict = decided.value;
       }
     }
+  }
+
+  *#hold(write: UniqueWrite): Task<Outcome<HeldValues>> {
+    const { unique } = this.plan;
+    if (unique === undefined) return fail("bad-parameter", "this kind of transaction cannot change unique values");
+    return yield* waitFor("unique values", (done) => unique.values.hold({ ...write, together: unique.writes() }, done));
   }
 
   // ── Phase two: storing the decision in the transaction's record ──

@@ -204,6 +204,8 @@ export class Exchange extends HttpExchange<RestContext> {
   }
 
   tooLarge(size: string, bytesMax: number): string {
+    if (this.request.url?.startsWith("/v1/queries/") === true)
+      return `the limit for a query is ${bytesMax} bytes, and this one has ${size}`;
     return this.operation === "transaction" || this.operation === "batch"
       ? `the limit for a ${this.operation} as JSON is ${bytesMax} bytes, and this one has ${size}`
       : `the limit for a value is ${bytesMax} bytes, and this one has ${size}; store less under one key`;

@@ -10,6 +10,7 @@ import { linkUpgradeOperations } from "./link-upgrade/operations.js";
 import { linkOperations } from "./links/operations.js";
 import { nodeOperations } from "./node/operations.js";
 import type { HttpOperation } from "./operation.js";
+import { queryOperations } from "./queries/operations.js";
 import { subscriptionOperations } from "./subscriptions/operations.js";
 import { tableOperations } from "./tables/operations.js";
 import { tokenOperations } from "./tokens/operations.js";
@@ -26,6 +27,7 @@ export const operations: readonly HttpOperation[] = [
   ...subscriptionOperations,
   ...bucketOperations,
   ...indexOperations,
+  ...queryOperations,
   ...clusterOperations,
   ...linkUpgradeOperations,
   ...clientUpgradeOperations,

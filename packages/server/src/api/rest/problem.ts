@@ -64,6 +64,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "kind-fixed": { status: 409, title: "This type of bucket does not support the operation" },
   "subscription-ended": { status: 410, title: "The subscription has ended" },
   "bad-value": { status: 422, title: "The bucket does not allow this value" },
+  "needs-index": { status: 400, title: "No index serves the query" },
+  "not-unique": { status: 409, title: "Another item has the same value in a unique index" },
   unpatchable: { status: 422, title: "The patch cannot be applied to the key's value" },
   "transaction-conflict": { status: 409, title: "Other transactions held the keys for too long" },
   "unsupported-media-type": { status: 415, title: "The Content-Type is not a supported patch format" },

@@ -1,8 +1,9 @@
 /** Secondary indexes at the command line: parses `NAME=/path,/path`, and describes the state of an index's build. */
-import type { IndexSetting, IndexView } from "@kvorum/core";
-import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
+import type { IndexSetting, IndexSettings, IndexView } from "@kvorum/core";
+import { indexNameProblem, indexSettingsProblem, jsonProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError } from "commander";
 import type { Cli } from "../cli.js";
+import { shownItem } from "../../import-export/entry.js";
 import { plural, printable } from "../../terminal/output.js";
 
 /** An index's name and its new setting; undefined removes the index. */
@@ -16,23 +17,33 @@ export function indexChanges(isLocal: boolean): (text: string, earlier?: readonl
     const [, name, list] = /^\s*(.*?)\s*=\s*(.*?)\s*$/s.exec(text) ?? [];
     if (name === undefined || list === undefined)
       throw new InvalidArgumentError("It is NAME=PATHS, such as byOwner=/owner,/created, or NAME=none.");
-    const index = list === "none" ? undefined : { paths: list.split(/\s*,\s*/), ...(isLocal && { local: true }) };
+    const isJson = list.startsWith("{");
+    if (isJson && jsonProblem(list) !== undefined)
+      throw new InvalidArgumentError(
+        `The definition is not JSON, such as 'byEmail={"paths":["/email"],"unique":true}'.`,
+      );
+    const given = isJson ? (JSON.parse(list) as IndexSetting) : { paths: list.split(/\s*,\s*/) };
+    const index = list === "none" ? undefined : { ...given, ...(isLocal && { local: true }) };
     const problem = indexNameProblem(name) ?? (index && indexSettingsProblem({ [name]: index }));
     if (problem !== undefined) throw new InvalidArgumentError(`${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`);
     return [...earlier, [name, index]];
   };
 }
 
-/** The JSON Merge Patch of a bucket's indexes that makes these changes. */
-export function indexesPatch(changes: readonly IndexChange[]): object {
+/** The JSON Merge Patch of a bucket's indexes that makes these changes to `before`. */
+export function indexesPatch(changes: readonly IndexChange[], before: IndexSettings = {}): object {
   // Removals come first, so that if one command both removes and sets an index of the same name, the setting wins. So
   // `--local-index NAME=none --index NAME=PATHS` replaces a local index by a global one.
   const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
-  return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
+  const cleared = (name: string): object =>
+    Object.fromEntries(["local", ...Object.keys(before[name] ?? {})].map((field) => [field, null]));
+  return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { ...cleared(name), ...index } : null]));
 }
 
-export function buildText({ ready, progress, members }: IndexView): string {
+export function buildText({ ready, progress, members, duplicates }: IndexView): string {
   if (ready) return "ready";
+  if (duplicates !== undefined)
+    return `${duplicates.map(shownItem).join(" and ")} have the same values: change or delete one`;
   const silent = members.filter((member) => member.progress === null).map(({ node }) => node);
   const built = `${Math.floor(progress * 100)} % built`;
   return silent.length === 0 ? built : `${built}, no response from ${silent.join(", ")}`;
@@ -43,7 +54,7 @@ export function buildText({ ready, progress, members }: IndexView): string {
  * Undefined if the node has sent no sample, or the sample has no documents.
  */
 export function sampleText({ paths, sample }: IndexView): string | undefined {
-  if (sample === undefined || sample.documents === 0) return undefined;
+  if (sample === undefined || sample.documents === 0 || paths.length === 0) return undefined;
   const counts = paths.map((path, at) => `${sample.withPath[at]} with ${path}`);
   return `of ${sample.isWhole ? "" : "the first "}${plural(sample.documents, "document")}, ${counts.join(", ")}`;
 }

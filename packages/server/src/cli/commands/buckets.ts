@@ -14,6 +14,7 @@ import {
   warnOfPaths,
   type IndexChange,
 } from "../buckets/index-text.js";
+import { untilReady } from "../buckets/index-waits.js";
 import { cancelled, usageError } from "../../terminal/exit.js";
 import { query } from "../../rest-client/paths.js";
 import { plural, printable } from "../../terminal/output.js";
@@ -33,6 +34,7 @@ interface BucketOptions extends ClientOptions {
   readonly changes?: BucketConfig["changes"];
   readonly index?: readonly IndexChange[];
   readonly localIndex?: readonly IndexChange[];
+  readonly wait?: true;
   readonly schema?: string;
   readonly dryRun?: boolean;
   readonly delete?: boolean;
@@ -95,8 +97,8 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     )
     .option(
       "--index <name=paths>",
-      "add or replace a secondary index for kvorum find, such as byOwner=/owner,/created; NAME=none removes " +
-        "it; can be repeated",
+      "add or replace a secondary index for kvorum find, such as byOwner=/owner,/created; a JSON definition can " +
+        "stand for the paths; NAME=none removes it; can be repeated",
       indexChanges(false),
     )
     .option(
@@ -104,6 +106,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
       "like --index, but indexes the items of each key in an ordered bucket separately",
       indexChanges(true),
     )
+    .option("--wait", "wait until all indexes are ready")
     .option("--schema <file>", "the JSON Schema that the nodes enforce on every write; none removes it")
     .option("--dry-run", "with --schema: change nothing, and list the stored keys that do not match")
     .addOption(
@@ -118,6 +121,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
         "changes",
         "index",
         "localIndex",
+        "wait",
         "schema",
         "dryRun",
       ]),
@@ -173,6 +177,7 @@ async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: B
 
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
   const config = await configure(cli, api, bucket, options);
+  if (options.wait) await untilReady(cli, api, bucket);
   const asked = config.indexes === undefined ? Promise.resolve([]) : api.indexes(bucket);
   // The output of `--json` has only the settings, so it must not fail if the indexes' status cannot be read.
   const views = await (options.json === true ? asked.catch(() => []) : asked);
@@ -209,7 +214,7 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
   const after = await api.patchBucket(bucket, {
     ...plain,
     ...(merge !== undefined && { merge: Object.fromEntries(merge.map(([path, rule]) => [path, rule ?? null])) }),
-    ...(named.length > 0 && { indexes: indexesPatch(named) }),
+    ...(named.length > 0 && { indexes: indexesPatch(named, before.indexes) }),
   });
   const had = (name: string): boolean => Object.hasOwn(before.indexes ?? {}, name);
   for (const [name, setting] of named) if (setting === undefined && !had(name)) cli.say(`there was no index ${name}`);
@@ -224,7 +229,11 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
 function indexRow(view: IndexView): readonly [string, string] {
   const sample = sampleText(view);
   const state = `(${buildText(view)})${sample === undefined ? "" : ` ${sample}`}`;
-  return [view.local ? "local index" : "index", printable(`${view.name}=${view.paths.join(",")} ${state}`)];
+  const columns = [...view.paths, ...(view.words ? [`words of ${view.words.join(" ")}`] : [])];
+  return [
+    `${view.local ? "local " : ""}${view.unique ? "unique " : ""}index`,
+    printable(`${view.name}=${columns.join(",")} ${state}`),
+  ];
 }
 
 /**

@@ -1,10 +1,17 @@
 /**
- * `put`, `patch`, `get`, `delete`: the commands for one key, and the options of `delete --prefix`. Values come from an
+ * `put`, `patch`, `get`, `delete`: the commands for one key, and their options for many. Values come from an
  * argument or stdin and go to stdout, while messages go to stderr.
  */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
-import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
+import {
+  KVORUM_PATCH_TYPE,
+  MERGE_PATCH_TYPE,
+  parseJson,
+  patchTypeFor,
+  quoted,
+  syntaxErrorSuffix,
+} from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import { guessedType } from "../../values/content-type.js";
 import type { KvorumApi } from "../../rest-client/api.js";
@@ -25,7 +32,8 @@ import { CliError, exitCodes, notFoundError, usageError } from "../../terminal/e
 import { readAll } from "../../terminal/io.js";
 import { plural } from "../../terminal/output.js";
 import { hintingAtTable, type Outcome } from "../buckets/table-hint.js";
-import type { PrefixOptions } from "./delete-prefix.js";
+import type { BulkOptions } from "../queries/bulk-change.js";
+import { addSelectingOptions, type Body } from "../queries/selecting.js";
 import { getValue, printValue, quorumOf, type GetOptions } from "./get.js";
 
 interface DataOptions extends GetOptions {
@@ -40,8 +48,26 @@ interface DataOptions extends GetOptions {
   readonly idempotencyKey?: string;
 }
 
-interface DeleteOptions extends DataOptions, PrefixOptions {
-  readonly prefix?: string;
+interface ChangeOptions extends DataOptions, BulkOptions {}
+
+/** The options that select many items, and those that only a single key can have. */
+const OF_MANY = ["where", "search", "key", "prefix", "all"] as const;
+const OF_ONE = ["sort", "context", "ifVersion", "ttl", "strict"];
+
+function addBulkOptions(command: Command, verb: "patch" | "delete"): void {
+  addSelectingOptions(command)
+    .option("--prefix <prefix>", `${verb} all keys that begin with this prefix, with their collections`)
+    .option("--all", `${verb} every item of the bucket, or of --key`)
+    .option("--dry-run", `with --where or --prefix: list the keys, and ${verb} nothing`)
+    .option("--yes", "with --where or --prefix: do not ask for confirmation");
+  for (const option of command.options)
+    if (OF_MANY.some((name) => name === option.attributeName())) option.conflicts(OF_ONE);
+}
+
+function isOfMany(options: ChangeOptions): boolean {
+  if (OF_MANY.some((name) => options[name] !== undefined)) return true;
+  if (options.dryRun === true) throw usageError("--dry-run needs --prefix or --where");
+  return false;
 }
 
 const patchTypes = { merge: MERGE_PATCH_TYPE, kvorum: KVORUM_PATCH_TYPE };
@@ -78,6 +104,11 @@ export function addDataCommands(program: Command, cli: Cli): void {
       keyPath(bucket, { key, sort: options.sort });
       return hintingAtTable(cli, api, bucket, () => work(api));
     });
+
+  const onMany = (bucket: string, action: "patch" | "delete", change: Body, options: ChangeOptions): Promise<void> =>
+    cli.client(options, async (api) =>
+      new (await import("../queries/bulk-change.js")).BulkChange(cli, api, bucket, action, change, options).run(),
+    );
 
   const put = addClientCommand(
     program,
@@ -122,14 +153,14 @@ export function addDataCommands(program: Command, cli: Cli): void {
     program,
     "patch",
     "update part of a JSON value and print the result; exits with 4 if the key has concurrent versions that " +
-      "cannot be merged, unless you use --document",
+      "cannot be merged, unless you use --document; with --where or --prefix, patch all that match",
   )
     .argument("<bucket>")
-    .argument("<key>")
+    .argument("[key]", "left out with --where or --prefix")
     .addOption(sortOption())
     .argument(
       "[patch]",
-      "a JSON Merge Patch, or an object of increment, add, remove and set operations by path, with an optional " +
+      "a JSON Merge Patch, or an object of increment, add, remove, set and rename operations by path, with an optional " +
         "initial value; read from stdin if omitted",
     )
     .addOption(documentOption())
@@ -147,9 +178,22 @@ export function addDataCommands(program: Command, cli: Cli): void {
     )
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("patch"));
+  addBulkOptions(patch, "patch");
   addQuorumOptions(patch, ["r", "w"]).action(
-    (bucket: string, key: string, text: string | undefined, options: DataOptions) =>
-      onKey(bucket, key, options, (api) => patchValue(cli, api, bucket, { key, sort: options.sort }, text, options)),
+    async (bucket: string, key: string | undefined, text: string | undefined, options: ChangeOptions) => {
+      if (!isOfMany(options) && key !== undefined)
+        return onKey(bucket, key, options, (api) =>
+          patchValue(cli, api, bucket, { key, sort: options.sort }, text, options),
+        );
+      if (!isOfMany(options) || text !== undefined) throw usageError("name either a key, or --where or --prefix");
+      const given = (await givenOrRead(cli, key, "patch")).toString().replace(/^\ufeff/, "");
+      const parsed = parseJson(given);
+      if (!parsed.ok) throw usageError(`the patch ${parsed.reason}${syntaxErrorSuffix(given)}`);
+      const change = { patch: parsed.value, mergePatch: options.type === "merge" };
+      return withOwnKey(options, ({ idempotencyKey }) =>
+        onMany(bucket, "patch", { ...change, idempotencyKey }, options),
+      );
+    },
   );
 
   const get = addClientCommand(
@@ -197,7 +241,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
   const remove = addClientCommand(
     program,
     "delete",
-    "delete a key's current value, or all keys with a prefix; a concurrent write is not deleted",
+    "delete a key's current value, or all that match --where or --prefix; a concurrent write is not deleted",
   )
     .argument("<bucket>")
     .argument("[key]")
@@ -208,23 +252,12 @@ export function addDataCommands(program: Command, cli: Cli): void {
     )
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("delete"))
-    .option("--purge", "also erase the history, on every node and at linked sites")
-    .addOption(
-      new Option("--prefix <prefix>", "delete all keys that begin with this prefix, with their collections").conflicts([
-        "sort",
-        "context",
-        "ifVersion",
-        "idempotencyKey",
-      ]),
-    )
-    .option("--dry-run", "with --prefix: list the keys, and delete nothing")
-    .option("--yes", "with --prefix: do not ask for confirmation");
-  addQuorumOptions(remove, ["w"]).action(async (bucket: string, key: string | undefined, options: DeleteOptions) => {
-    const { prefix } = options;
-    if (key === undefined && prefix !== undefined)
-      return (await import("./delete-prefix.js")).deletePrefix(cli, bucket, prefix, options);
-    if (key === undefined || prefix !== undefined) throw usageError("name either a key or a --prefix");
-    if (options.dryRun === true) throw usageError("--dry-run needs --prefix");
+    .option("--purge", "also erase the history, on every node and at linked sites");
+  addBulkOptions(remove, "delete");
+  addQuorumOptions(remove, ["w"]).action((bucket: string, key: string | undefined, options: ChangeOptions) => {
+    const { purge, idempotencyKey } = options;
+    if (isOfMany(options) === (key !== undefined)) throw usageError("name either a key or a --prefix, or use --where");
+    if (key === undefined) return onMany(bucket, "delete", { purge, idempotencyKey }, options);
     return onKey(bucket, key, options, (api) => deleteValue(cli, api, bucket, { key, sort: options.sort }, options));
   });
 }
@@ -234,7 +267,7 @@ async function deleteValue(
   api: KvorumApi,
   bucket: string,
   key: ItemKey,
-  options: DeleteOptions,
+  options: ChangeOptions,
 ): Promise<Outcome> {
   const { json = false, context, ifVersion, purge } = options;
   // Find out whether the key has a value, which the response to a DELETE does not tell. That decides only what the user

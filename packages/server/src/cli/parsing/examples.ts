@@ -17,6 +17,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   patch: [
     'kvorum patch orders 17 \'{"status":"paid","coupon":null}\'',
     'kvorum patch shop pen \'{"increment":{"/stock":-3},"add":{"/tags":["sale"]}}\'',
+    `kvorum patch tickets --where '{"owner":"ada"}' '{"owner":"bob"}' --yes`,
   ],
   get: [
     "kvorum get carts alice",
@@ -29,6 +30,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum delete carts alice",
     "kvorum delete carts alice --purge             # also erase its history",
     "kvorum delete carts --prefix acme/ --dry-run  # list the keys of a tenant",
+    `kvorum delete tickets --where '{"status":"spam"}'`,
   ],
   transaction: [
     `kvorum transaction '[{"op":"get","bucket":"names","key":"ada"}]'`,
@@ -39,7 +41,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
   range: ["kvorum range orders ada --reverse --limit 10", "kvorum range orders ada --prefix 2026-12"],
+  count: [`kvorum count tickets --where '{"status":{"$ne":"closed"}}' --group-by owner --sum minutes`],
   find: [
+    `kvorum find tickets --where '{"status":"open"}' --order-by=-created --limit 20`,
+    "kvorum find tickets --search 'print jam' --fields subject",
     "kvorum find todos byTag --equal home --limit 20",
     "kvorum find todos byDue --key ada --equal false --end 2027-02",
   ],
@@ -52,6 +57,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum bucket sessions --conflicts lww --ttl 1h",
     "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
     "kvorum bucket todos --index 'byTag=/tags/*,/due'",
+    `kvorum bucket users --index 'byEmail={"paths":["/email"],"unique":true}' --wait`,
   ],
   resolve: [
     "kvorum resolve                      # step through all conflicts",

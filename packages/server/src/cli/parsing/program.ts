@@ -42,7 +42,10 @@ export const groups: readonly Group[] = [
     commands: ["entries", "range"],
     add: async (to, cli) => (await import("../commands/entries.js")).addEntryCommands(to, cli),
   },
-  { commands: ["find"], add: async (to, cli) => (await import("../commands/find.js")).addFindCommand(to, cli) },
+  {
+    commands: ["find", "count"],
+    add: async (to, cli) => (await import("../commands/find.js")).addFindCommands(to, cli),
+  },
   {
     commands: ["buckets", "bucket"],
     add: async (to, cli) => (await import("../commands/buckets.js")).addBucketCommands(to, cli),
@@ -119,6 +122,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "entries",
     "range",
     "find",
+    "count",
     "watch",
     "subscriptions",
     "buckets",

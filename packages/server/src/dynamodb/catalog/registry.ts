@@ -138,7 +138,7 @@ export class Registry {
     // setting. The register carries a flag (a *mark*) in between, because the member that makes the change may die.
     // While the flag is there, this callback runs every few seconds on an owner of the register, and finishes the
     // change.
-    options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
+    options.node.functions.watchMarks(TABLE_KEY_PREFIX, (name) => this.#finishSoon(name));
   }
 
   read(name: string, pending: PendingOperation): Promise<CatalogEntry> {

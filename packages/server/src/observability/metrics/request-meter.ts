@@ -82,6 +82,7 @@ function operationOf(request: Message): Operation | undefined {
     case "client-range":
       return "range";
     case "client-find":
+    case "client-query":
       return "find";
     case "client-entries":
     case "client-list":

@@ -3,6 +3,9 @@
  * the node's event loop if their input is large.
  */
 import {
+  CHANGE_DOCUMENT,
+  CHANGE_VALUE,
+  EXAMINE,
   MERGED_VALUE,
   PARTIES,
   patchComputations,
@@ -27,6 +30,8 @@ export const writeComputations: readonly Computation<unknown, unknown>[] = [
   STORE_MERGE,
   APPLY_WRITE,
   WRITE_SIBLINGS,
+  CHANGE_DOCUMENT,
+  CHANGE_VALUE,
 ];
 
 /**
@@ -49,6 +54,9 @@ export const computations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,
   rememberingRepeats(APPLY_WRITE),
   WRITE_SIBLINGS,
+  CHANGE_DOCUMENT,
+  CHANGE_VALUE,
+  EXAMINE,
   ...inboxComputations,
   MERGE_READ,
   SHOW_ITEM,

@@ -12,7 +12,8 @@ import type { StorageError } from "../../../ports/storage.js";
 import { entryOf, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "../facts/bucket-entry.js";
 import type { FactStore } from "../facts/fact-store.js";
 import * as facts from "../facts/facts.js";
-import { isPiece, splitPieces } from "../facts/schema-pieces.js";
+import { withIndexesCut, withIndexesJoined } from "../facts/long-indexes.js";
+import { isPiece, splitPieces } from "../facts/setting-pieces.js";
 
 /** A decoded fact about a bucket, as one member has published it. */
 interface Published {
@@ -41,7 +42,7 @@ type Done = (error: StorageError | undefined) => void;
  */
 const WITHDRAWN = Uint8Array.of(0);
 
-/** The name of the piece of a schema that this fact holds, if it is one of those. */
+/** The name of the piece of a long setting that this fact holds, if it is one of those. */
 function pieceIn({ entry }: Published): string | undefined {
   return entry.settings.keys().find(isPiece);
 }
@@ -85,7 +86,7 @@ export class BucketFacts {
   }
 
   merged(bucket: string): BucketEntry {
-    return this.#of(bucket).reduce((all, { entry }) => mergeEntries(all, entry), NO_ENTRY);
+    return withIndexesJoined(this.#of(bucket).reduce((all, { entry }) => mergeEntries(all, entry), NO_ENTRY));
   }
 
   own(bucket: string): BucketEntry {
@@ -118,7 +119,7 @@ export class BucketFacts {
    * be published as a fact, for example because it is too large, or undefined if it can.
    */
   problemOf(bucket: string, entry: BucketEntry): string | undefined {
-    const { others: settings } = splitPieces(entry.settings);
+    const { others: settings } = splitPieces(withIndexesCut(entry).settings);
     const slot = facts.encodeSlot(this.primitives, { ...entry, settings, bucket, serial: Number.MAX_SAFE_INTEGER });
     return facts.factProblem(this.primitives, `${facts.slotPrefix}0`, slot);
   }
@@ -128,11 +129,11 @@ export class BucketFacts {
    * ones. An empty entry frees the numbered fact (slot) for another bucket. Calls for the same bucket must not overlap.
    */
   publish(bucket: string, entry: BucketEntry, done: Done): void {
-    const { pieces, others } = splitPieces(entry.settings);
+    const { pieces, others } = splitPieces(withIndexesCut(entry).settings);
     const own = this.#of(bucket).filter(({ by }) => by === this.#self);
     const held = new Set(own.map(pieceIn));
     const outdated = own.filter((each) => pieceIn(each) !== undefined && !pieces.has(pieceIn(each) as string));
-    // In this order, a crash leaves the old schema or the new one.
+    // In this order, a crash leaves the old text or the new one.
     const steps: (readonly [BucketEntry, string | undefined])[] = [
       ...[...pieces]
         .filter(([name]) => !held.has(name))

@@ -22,7 +22,8 @@ import type { Environment } from "../../environment.js";
 import { entryOf, mergeEntries, NO_ENTRY, type BucketEntry } from "../facts/bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "../facts/fact-store.js";
-import { joinedPieces } from "../facts/schema-pieces.js";
+import { lacksIndexPieces } from "../facts/long-indexes.js";
+import { joinedPieces } from "../facts/setting-pieces.js";
 import { folded, PART_STAMP_LEAD, settingsOf, wholesAfter, withParts } from "./setting-parts.js";
 import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 
@@ -258,6 +259,12 @@ export class Buckets {
     return new Map(own.filter(([, stamp]) => stamp !== NO_STAMP));
   }
 
+  /** The timestamp of an index's definition. An index that is removed and added again has a new one. */
+  stampOfIndex(bucket: string, name: string): Stamp {
+    const { settings } = this.#facts.merged(bucket);
+    return (settings.get(`indexes ${name}`) ?? settings.get("indexes"))?.stamp ?? NO_STAMP;
+  }
+
   /** Whether some member still gossips settings of the bucket from before the bucket was deleted. */
   hasOutdated(bucket: string): boolean {
     return this.#facts.hasOutdated(bucket);
@@ -449,10 +456,10 @@ export class Buckets {
   }
 
   #configOf(entry: BucketEntry, n: number, before?: BucketConfig): BucketConfig {
-    const text = joinedPieces(entry.settings);
-    // Until all pieces of a new schema have arrived, the old one applies.
+    const text = joinedPieces("schema-text", entry.settings);
+    // Until all pieces of a new schema or of new indexes have arrived, the old ones apply.
     const schema = text === undefined ? before?.schema : schemaIn(text);
-    const values = settingsOf(entry);
+    const values = { ...settingsOf(entry), ...(lacksIndexPieces(entry) && { indexes: before?.indexes }) };
     // A consistent bucket ignores the settings that do not apply to it. Another member may have set them before it
     // learned that the bucket is consistent.
     const { consistency, ordered } = values;

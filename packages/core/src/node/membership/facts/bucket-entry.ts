@@ -9,7 +9,7 @@ import { bucketProblem } from "../../../base/names.js";
 import type { BucketChange } from "../../api/api.js";
 import { isSettingName, bucketChangeProblem, defaultBucketSettings, PARTED } from "../../api/bucket-change.js";
 import { storedText } from "../../api/schema-setting.js";
-import { piecesOf } from "./schema-pieces.js";
+import { piecesOf } from "./setting-pieces.js";
 import type { Setting } from "./setting.js";
 
 export interface BucketEntry {
@@ -72,7 +72,8 @@ export function entryOf(values: object, stamp: Stamp, by: number): BucketEntry {
   const settings = new Map(named.map(([name, value]) => [name, { stamp, by, json: JSON.stringify(value) }]));
   // The defaults of a new bucket need not say that it has no schema.
   if (schema !== undefined && values !== defaultBucketSettings)
-    for (const piece of piecesOf(schema === null ? "" : storedText(schema), stamp, by)) settings.set(...piece);
+    for (const piece of piecesOf("schema-text", schema === null ? "" : storedText(schema), stamp, by))
+      settings.set(...piece);
   return { ...NO_ENTRY, settings };
 }
 

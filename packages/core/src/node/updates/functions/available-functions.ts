@@ -118,6 +118,7 @@ export class AvailableFunctions {
       w,
       sloppy: true,
       copies,
+      ...(called.action !== undefined && { action: called.action, checksSize: true }),
     } as const;
     this.rounds.start(call, (outcome) => {
       if (!outcome.ok) return reply(outcome);

@@ -3,7 +3,15 @@
  * routes only parse a query. Whether the index exists, and whether the query's values fit its fields, is checked by the
  * node.
  */
-import { keysToFind, rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
+import {
+  askerOf,
+  keysToFind,
+  rightsToFind,
+  shownIndex,
+  type FindQuery,
+  type FoundPage,
+  type IndexView,
+} from "@kvorum/core";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { answerCount, answerPage, optionsOf, reverseOf } from "../keys/pages.js";
@@ -31,8 +39,11 @@ export function list(exchange: Exchange, target: Target): void {
     exchange.ask<readonly IndexView[]>(
       (reply) => node.listIndexes({ bucket, withSample: showsProgress }, timeoutMs, reply),
       (views) => {
-        const brief = views.map(({ name, paths, local, ready }) => ({ name, paths, local, ready }));
-        exchange.json(200, { indexes: showsProgress ? views : brief });
+        const shown = views.map((view) => ({
+          ...(showsProgress && view),
+          ...shownIndex(view, askerOf(exchange.caller, bucket)),
+        }));
+        exchange.json(200, { indexes: shown });
       },
     );
   // This member may have missed the creation of an index. So it catches up with a majority before it reports that the

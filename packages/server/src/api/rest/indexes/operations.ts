@@ -20,7 +20,10 @@ export const indexOperations: readonly HttpOperation[] = [
     summary: "List a bucket's secondary indexes, and whether each is ready",
     parameters: [
       parameters.bucketInPath,
-      query("progress", "Also report the build progress of each index", { type: "boolean", default: false }),
+      query("progress", "Also report each member's progress, and a sample of the documents", {
+        type: "boolean",
+        default: false,
+      }),
       parameters.timeout,
     ],
     responses: { "200": json("IndexList", "The indexes"), ...problems(...read) },

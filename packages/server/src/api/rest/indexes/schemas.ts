@@ -9,22 +9,42 @@ const paths = z.array(z.string()).meta({
     "JSON Pointers. The index is sorted by their values. One path may have one *, for each element of a list or field of an object",
 });
 const local = z.boolean().meta({ description: "Each key of an ordered bucket has an index of its own items" });
+const words = z.array(z.string()).meta({ description: "JSON Pointers to the texts that search looks in" });
+const unique = z.boolean().meta({ description: "In a consistent bucket: no two items may have the same values" });
 const share = z.number().min(0).max(1);
 
+export const indexSetting = z.strictObject({ paths, words, local, unique }).partial();
+
 export const indexSettings = z
-  .record(z.string(), z.strictObject({ paths, local: local.optional() }))
+  .record(z.string(), indexSetting)
   .meta({ description: "The indexes that find searches, by their names" });
 
-export const indexPatch = z.strictObject({ paths, local: local.nullable() }).partial();
+export const indexPatch = z
+  .strictObject({
+    paths: paths.nullable(),
+    words: words.nullable(),
+    local: local.nullable(),
+    unique: unique.nullable(),
+  })
+  .partial();
 
 export const indexList = z.object({
   indexes: z.array(
     z.object({
       name: z.string(),
       paths,
+      words: words.optional(),
       local,
+      unique: unique.optional(),
+      duplicates: z
+        .array(z.object({ key: z.string(), sort: z.string().optional() }))
+        .optional()
+        .meta({
+          description:
+            "Two items that have had the same values since before the unique index. It is not ready until they differ",
+        }),
       ready: z.boolean().meta({ description: "Enough members have built it, and are up, to serve every query" }),
-      progress: share.optional().meta({ description: "With progress=true: the mean over the members that responded" }),
+      progress: share.meta({ description: "The share that is built: the mean over the members that responded" }),
       members: z
         .array(z.object({ node: z.string(), progress: share.nullable() }))
         .optional()

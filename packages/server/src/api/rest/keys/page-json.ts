@@ -9,10 +9,12 @@ import {
   formatDot,
   shownClock,
   stampMs,
+  summaryFields,
   versionsOf,
   type ItemPage,
   type Primitives,
   type Sibling,
+  type Summary,
 } from "@kvorum/core";
 import { contextText, siblingsOf } from "./envelope.js";
 import { SHOW_ITEM } from "../../../dynamodb/model/items/computations.js";
@@ -30,7 +32,7 @@ import { valueDocument } from "../../../values/value-document.js";
 export function* pageJson(
   primitives: Primitives,
   name: "items" | "entries",
-  { items, cursor }: ItemPage,
+  { items, cursor, summary = {} }: ItemPage & { readonly summary?: Summary },
   merged: readonly (Partial<MergedFields> | undefined)[] = [],
   cursors: readonly (string | undefined)[] = [],
 ): Pieces {
@@ -47,7 +49,7 @@ export function* pageJson(
     if (more?.paths !== undefined) yield* [',"paths":', more.paths.piece];
     yield "}";
   }
-  yield `],"cursor":${JSON.stringify(cursor)}}`;
+  yield `],${summaryFields({ ...summary, cursor: JSON.stringify(cursor) })}}`;
 }
 
 /**

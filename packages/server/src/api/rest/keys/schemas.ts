@@ -170,6 +170,10 @@ export const kvorumPatch = z.strictObject({
     .unknown()
     .optional()
     .meta({ description: "The value to start from if the key has none. The default is {}" }),
+  rename: z
+    .record(z.string(), z.string())
+    .optional()
+    .meta({ description: "By path, the path to move the field to, before all other operations" }),
   set: z.record(z.string(), z.unknown()).optional().meta({
     description: "By path, the value to assign before the other operations. It may be null, and needs no rule",
   }),

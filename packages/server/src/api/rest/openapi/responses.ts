@@ -20,6 +20,7 @@ export const write: ProblemName[] = [
   "idempotency-mismatch",
   "clock-skew",
   "bucket-linked",
+  "not-unique",
   "storage-full",
 ];
 

@@ -39,6 +39,7 @@ import {
   rangePage,
   trace,
 } from "../keys/schemas.js";
+import { queryDocuments } from "../queries/schemas.js";
 import { count } from "./schema-parts.js";
 
 export const backupOrder = z.strictObject({
@@ -127,6 +128,7 @@ export const documents = {
   Explanation: explanation,
   Health: health,
   IndexList: indexList,
+  ...queryDocuments,
   Jobs: jobs,
   KeyPage: keyPage,
   Count: countPage,

@@ -28,6 +28,7 @@ export const transactionOperations: readonly HttpOperation[] = [
         ...read,
         "condition-failed",
         "transaction-conflict",
+        "not-unique",
         "too-large",
         "idempotency-mismatch",
         "storage-full",
