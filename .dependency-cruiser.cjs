@@ -254,7 +254,7 @@ module.exports = {
       name: "simulator-imports-only-core-and-store",
       comment: "except where it runs the DynamoDB API or the typed client, which need Node.js",
       severity: "error",
-      from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/|slow/)" },
+      from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/|queries/|slow/)" },
       to: { pathNot: "^packages/(simulator|core|store)/src" },
     },
     {

@@ -72,6 +72,7 @@ const runs = {
     await steps.run("subscribing", sim("--subscribing --seeds 300"));
     await steps.run("offline", sim("--offline --seeds 300"));
     await steps.run("administration", sim("--administration --seeds 500"));
+    await steps.run("queries", sim("--queries --seeds 500"));
     await steps.run("slow", sim("--slow --seeds 300"));
     await steps.run("large", sim("--seeds 4 --nodes 200"));
     await tests("secure");

@@ -1,6 +1,7 @@
 /** The deterministic simulator of Kvorum clusters: worlds, runs and checkers, for the command line and for tests. */
 export * from "./administration/frames.js";
 export * from "./administration/run.js";
+export * from "./queries/run.js";
 export { offlineEvents, runOffline } from "./applications/offline/run.js";
 export { runLives } from "./applications/lives/run.js";
 export * from "./applications/run.js";

@@ -9,7 +9,7 @@ import uuid
 from abc import abstractmethod
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
-from typing import Any, Self
+from typing import Any
 
 from ._arguments import Duration
 from ._cluster import Call
@@ -59,7 +59,8 @@ class _Progress:
             yield
             if self._failures:
                 key, _, first = self._failures[0]
-                counts = f"{self._failed} of {self.totals['matched']} items failed, and {self.totals['changed']} were changed"
+                matched, changed = self.totals["matched"], self.totals["changed"]
+                counts = f"{self._failed} of {matched} items failed, and {changed} were changed"
                 raise error_of(first.code, f"{counts}; see `failed`. {key!r}: {first.message}")
         except KvorumError as error:
             error.failed = self._failures
@@ -126,7 +127,7 @@ class Changeable[Found](Queryable[Found]):
     async def backfill(
         self, *, prefix: str | None = None, on_progress: OnProgress | None = None, timeout: Duration | None = None
     ) -> BulkResult:
-        """Stores the model's defaults, and the result of `migrate`, in every item that lacks them. It can be repeated."""
+        """Stores the model's defaults, and the result of `migrate`, in every item that lacks them."""
         if not isinstance(self._model, Model):
             raise bad_parameter("backfill stores the defaults and migrations of a model: open the bucket with one")
         query, progress, cursor = Query(self, prefix, {}), _Progress(), None
@@ -200,7 +201,7 @@ class Changeable[Found](Queryable[Found]):
         return listed
 
     async def _complete(self, item: Json, patch: Patch, timeout: Duration | None) -> None:
-        space: Self = copy.copy(self)
+        space = copy.copy(self)
         space._collection = item["key"] if item.get("sort") else None
         with self._cluster.call(timeout, is_next_step=True) as call:
             await space._store_defaults(call, item.get("sort") or item["key"], patch)

@@ -285,7 +285,13 @@ class Keyspace[Found](ABC):
             return Event("unreadable", cursor, key, sort, error=error)
 
     def _list(
-        self, path: str, query: Json, limit: int | None, cursor: str | None, timeout: Duration | None, index: str | None = None
+        self,
+        path: str,
+        query: Json,
+        limit: int | None,
+        cursor: str | None,
+        timeout: Duration | None,
+        index: str | None = None,
     ) -> AsyncGenerator[Found]:
         async def ask(call: Call, page: Json) -> Json:
             await self._declaration.ensure(call, index=index)

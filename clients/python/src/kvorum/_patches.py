@@ -87,7 +87,9 @@ def patch_of(fields: object, **given: object) -> Patch:
         why = "patch takes either a dict of fields, or operations"
         raise bad_parameter(f'{why}: beside {next(iter(operations))}, assign a field with set={{"/note": "…"}}')
     if not isinstance(fields, Mapping) and not operations:
-        raise bad_parameter("patch takes either a dict of fields, or the operations set, rename, increment, add and remove")
+        raise bad_parameter(
+            "patch takes either a dict of fields, or the operations set, rename, increment, add and remove"
+        )
     if isinstance(fields, Mapping):
         for verb in ("rename", *_VERBS):
             if isinstance(paths := fields.get(verb), Mapping) and any(str(each).startswith("/") for each in paths):

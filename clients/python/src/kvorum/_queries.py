@@ -117,7 +117,9 @@ class Queryable[Found](Keyspace[Found]):
         """
         _check_index("find", index, misplaced, equal)
         body = {"where": where, "search": search, "orderBy": order_by, "fields": fields, "scan": scan}
-        query = Query(self, prefix, body | {"index": index, "equal": equal, "start": start, "end": end, "reverse": reverse})
+        query = Query(
+            self, prefix, body | {"index": index, "equal": equal, "start": start, "end": end, "reverse": reverse}
+        )
 
         async def ask(call: Call, page: Json) -> Json:
             await query.prepare(call)

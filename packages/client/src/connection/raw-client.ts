@@ -337,7 +337,7 @@ export class RawClient<Session extends Channel = ClientSession> implements Trans
   }
 
   async query(bucket: string, request: QueryRequest, options: CallOptions): Promise<QueryPage> {
-    const { action, key, prefix, body, limit = 0, r, cursor = "", declared } = request;
+    const { action, key, prefix, body, limit = 0, r, w, cursor = "", declared } = request;
     const { writer } = this.session;
     const message = {
       kind: "client-query",
@@ -348,6 +348,7 @@ export class RawClient<Session extends Channel = ClientSession> implements Trans
       body,
       limit,
       r,
+      w,
       cursor,
       declared,
       writer,

@@ -82,7 +82,7 @@ export interface FindPage {
   readonly cursor: string | null;
 }
 
-export interface QueryRequest extends Omit<NodeQueryRequest, "bucket" | "w" | "idempotencyKey" | "writer" | "asker"> {
+export interface QueryRequest extends Omit<NodeQueryRequest, "bucket" | "idempotencyKey" | "writer" | "asker"> {
   /** The index that the query names in its body, if any. */
   readonly index?: string | undefined;
   /** Whether the bucket is strongly consistent, which decides the owners of `key`. */

@@ -69,7 +69,7 @@ export class Model {
     if (schema === undefined || uses === undefined) return undefined;
     const paths = [...uses.tested, ...uses.ordering, ...uses.grouping];
     if (paths.length === 0) return undefined;
-    const exact = aidsOf(codec).exact as ExactFormat;
+    const exact = aidsOf(aidsOf(codec).unchecked ?? codec).exact as ExactFormat;
     if (schema.migrates) {
       const model = new Model(schema, exact, uses, { unsure: paths.map(pointerOf), migrates: true });
       // A migration may also replace values, and the node would then pass over a document that matches once it is read.

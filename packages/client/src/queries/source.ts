@@ -91,7 +91,17 @@ export class Scope<Found extends object = object> {
         "bad-parameter",
         `the query has more than ${sharedLimits.queryBytesMax} bytes, which is the limit`,
       );
-    const request = { action, key, prefix, index, body, r: consistent ? undefined : r, consistent, ...page };
+    const request = {
+      action,
+      key,
+      prefix,
+      index,
+      body,
+      r: consistent ? undefined : r,
+      w: this.source.place.options?.w,
+      consistent,
+      ...page,
+    };
     const send = (): Promise<QueryPage> => transport.query(bucket, request, each);
     const said = await (key === undefined || values.reading === undefined ? send() : values.reading(key, send));
     return said === undefined

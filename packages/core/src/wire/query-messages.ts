@@ -8,7 +8,7 @@ import { isBulk, queryActions, type Asker, type QueryAction } from "../base/quer
 import type { QuorumArg } from "../base/quorum-arg.js";
 
 const got: Field<Got> = { write: writeGot, read: readGot };
-const quorum: Field<QuorumArg | undefined> = { write: writeQuorum, read: readQuorum };
+export const quorum: Field<QuorumArg | undefined> = { write: writeQuorum, read: readQuorum };
 
 export const queryMessages = declared({
   /** A `limit` of 0 and an empty `cursor` mean that there is none. */
@@ -24,6 +24,7 @@ export const queryMessages = declared({
       body: string,
       limit: uvarint,
       r: quorum,
+      w: quorum,
       cursor: string,
       declared: optional(string),
       writer: optional(string),

@@ -74,6 +74,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --applications   in each run, five or six of fourteen applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --offline        in each run, users edit a list in tabs that crash, with stores that fail, and through an outage of a week; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
+  --queries        in each run, programs compete for unique values and count in bulk with the real client, through crashes and partitions; limited like --links
   --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
   --check NAME     with --slow, what is checked (default latency): ${Object.keys(slowChecks).join(", ")}
   --fault NAME     with --slow, this fault, such as hang, limp, limp:500/600 or lines-in:400
@@ -217,6 +218,7 @@ function parse(argv: readonly string[]) {
         applications: { type: "boolean", default: false },
         offline: { type: "boolean", default: false },
         administration: { type: "boolean", default: false },
+        queries: { type: "boolean", default: false },
         slow: { type: "boolean", default: false },
         check: { type: "string" },
         fault: { type: "string" },

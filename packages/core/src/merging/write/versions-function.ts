@@ -6,6 +6,7 @@
 import type { Reader, Writer } from "../../base/bytes.js";
 import type { DocumentAction } from "../../base/document-action.js";
 import type { Computation } from "../../base/primitives.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { CausalContext } from "../../versions/context.js";
 import type { Operation } from "../../versions/operation.js";
 import type { Sibling } from "../../versions/sibling.js";
@@ -179,6 +180,8 @@ export type ReadNeed = "quorum" | "one-replica" | "nothing";
 export interface VersionsFunction<Argument> extends Computation<FunctionInput<Argument>, Made> {
   /** How many replicas must be read before the function runs with this argument. The default is `quorum`. */
   needs?(argument: Argument): ReadNeed;
+  /** The write quorum, if the call has its own instead of the bucket's. */
+  quorumOf?(argument: Argument): QuorumArg | undefined;
   /** Set if the function writes a document. It then takes turns with the other such writes, and checks sizes itself. */
   readonly action?: DocumentAction;
   write(writer: Writer, argument: Argument): void;

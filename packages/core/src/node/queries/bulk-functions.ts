@@ -6,6 +6,7 @@ import { equalBytes, type Reader, type Writer } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
+import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { RegisterFunction } from "../../consensus/operation.js";
 import type { Value } from "../../consensus/register.js";
 import { contentOf } from "../../merging/record/contents.js";
@@ -18,6 +19,7 @@ import { documentOf } from "../../queries/examine.js";
 import { isSelected, selectionIn, selectsAll } from "../../queries/selection.js";
 import { asPurging } from "../../versions/operation.js";
 import { blob, fields, flag, oneOf, optional, string, u32, uvarint } from "../../wire/fields.js";
+import { quorum } from "../../wire/query-messages.js";
 
 export interface ItemChange {
   /** A `selectionText`. */
@@ -26,6 +28,7 @@ export interface ItemChange {
   readonly patch?: SentPatch | undefined;
   readonly isPurge: boolean;
   readonly writer?: string | undefined;
+  readonly w?: QuorumArg | undefined;
   readonly valueBytesMax: number;
   /** The bucket's schema, for a strongly consistent item. */
   readonly schema?: string | undefined;
@@ -42,6 +45,7 @@ const codec = fields({
   patch: optional(fields({ type: oneOf(patchTypes), bytes: blob })),
   isPurge: flag,
   writer: optional(string),
+  w: quorum,
   valueBytesMax: uvarint,
   schema: optional(string),
   nonce: u32,
@@ -75,6 +79,7 @@ function weightOfChange({ selection, patch }: ItemChange, stored: number): numbe
 export const CHANGE_DOCUMENT: VersionsFunction<ItemChange> = {
   name: "bulk change of a document",
   action: "patch",
+  quorumOf: ({ w }) => w,
   ...encoding,
   weightOf: ({ argument, versions, attempt }) =>
     attempt === "done" ? 0 : weightOfChange(argument, weightOfVersions(versions)),

@@ -204,6 +204,7 @@ export class BulkStep {
       patch: this.order.patch,
       isPurge: this.order.isPurge,
       writer: request.writer,
+      w: request.w,
       valueBytesMax: Math.min(this.parts.environment.settings.valueBytesMax, request.asker?.valueBytesMax ?? Infinity),
       schema: isConsistentKind(scope.kind) ? demandsOf(this.parts.buckets.config(scope.bucket)).schema : undefined,
     };
@@ -237,7 +238,7 @@ export class BulkStep {
     const isRegister = isConsistentKind(scope.kind);
     const operation = isRegister
       ? { function: CHANGE_REGISTER, argument, name }
-      : { function: CHANGE_DOCUMENT, argument, name, w: request.w, prefersFirstOwner: true };
+      : { function: CHANGE_DOCUMENT, argument, name, prefersFirstOwner: true };
     if (isRegister && shared.isPurge) {
       const marked = yield* waitFor<Outcome<unknown>>("the mark of a purge", (done) =>
         purges.mark(id, "key", deadlineAtMs, done),

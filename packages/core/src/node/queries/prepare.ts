@@ -66,9 +66,10 @@ export function prepare(parts: PrepareParts, request: QueryRequest): Outcome<Pre
 
 function prepared(parts: PrepareParts, request: QueryRequest): Outcome<Prepared> {
   const { environment, buckets, configuredIndexes } = parts;
-  const { bucket, key, r, action } = request;
+  const { bucket, key, r, w, action } = request;
   refuse(bucketProblem(bucket) ?? (key === undefined ? undefined : keyProblem(key, true)));
   refuse(r === undefined ? undefined : quorumArgProblem("r", r, environment.identity.replicas));
+  refuse(w === undefined ? undefined : quorumArgProblem("w", w, environment.identity.replicas));
   if (bucket === SYSTEM_BUCKET) return fail("forbidden", `${bucket} belongs to the cluster itself`);
   const query = parseQuery(action, request.body);
   const kind = buckets.kindOf(bucket);

@@ -101,7 +101,7 @@ export class AvailableFunctions {
     operation: OperationTag | undefined,
     reply: Reply<FunctionReply>,
   ): void {
-    const { w } = this.node.buckets.configOf(request.key.id);
+    const w = called.quorumOf?.(argument) ?? this.node.buckets.configOf(request.key.id).w;
     const quorum = writeQuorum(request.placement, w, this.node.putting.identity.replicas);
     if (!quorum.ok) return reply(quorum);
     const copies = quorum.value.sets[0]?.needed ?? 1;
