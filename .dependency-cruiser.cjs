@@ -187,12 +187,12 @@ module.exports = {
     {
       name: "wire-and-ports-import-only-base",
       comment:
-        "and each other, ballots, which the messages about registers name, and what the storage port's order consists of",
+        "and each other, ballots and permits, which the messages about registers name, and what the storage port's order consists of",
       severity: "error",
       from: { path: "^packages/core/src/(wire|ports)/" },
       to: {
         pathNot:
-          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|feeds/(cursor-codec|feed|limits)|links/limits|ordering/(span|sorted-set))\\.ts$)",
+          "^packages/core/src/((wire|ports|base)/|(consensus/(ballot|permit)|feeds/(cursor-codec|feed|limits)|links/limits|ordering/(span|sorted-set))\\.ts$)",
       },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({

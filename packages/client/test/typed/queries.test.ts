@@ -28,16 +28,16 @@ const TICKETS = {
 };
 const INDEXES = { byStatus: { paths: ["/status", "/created"] }, byWord: { words: ["/subject"] } };
 
-type Opened = ReturnType<Kvorum["documents"]> & Record<string, any>;
-const ways: Record<string, (name: string, options: any) => Opened> = {
-  documents: (name, options) => kv.documents(name, options) as never,
-  "a consistent bucket": (name, { merge: _, ...options }) => kv.consistentBucket(name, options) as never,
-  "a collection of documents": (name, options) => kv.documents(name, inCollection(options)).collection("acme") as never,
-  "a consistent collection": (name, { merge: _, ...options }) =>
-    kv.consistentBucket(name, inCollection(options)).collection("acme") as never,
+const unmerged = (options) => ({ ...options, merge: undefined });
+const ways = {
+  documents: (name, options) => kv.documents(name, options),
+  "a consistent bucket": (name, options) => kv.consistentBucket(name, unmerged(options)),
+  "a collection of documents": (name, options) => kv.documents(name, inCollection(options)).collection("acme"),
+  "a consistent collection": (name, options) =>
+    kv.consistentBucket(name, inCollection(unmerged(options))).collection("acme"),
 };
 
-function inCollection({ indexes = {}, ...options }: any): any {
+function inCollection({ indexes = {}, ...options }) {
   const local = Object.entries<object>(indexes).map(([name, index]) => [name, { ...index, local: true }]);
   return { ...options, ordered: true, indexes: Object.fromEntries(local) };
 }
@@ -146,8 +146,8 @@ describe.each(Object.entries(ways))("in %s", (way, open) => {
       effect: "unknown",
       message: expect.stringContaining("1 of 3 items failed"),
     });
-    expect(error.failures.map(({ key, sort }: any) => sort ?? key)).toEqual(["b"]);
-    expect((await tickets.getMany(["a", "b", "c"])).map((each: any) => each.found.value)).toEqual([
+    expect(error.failures.map(({ key, sort }) => sort ?? key)).toEqual(["b"]);
+    expect((await tickets.getMany(["a", "b", "c"])).map((each) => each.found.value)).toEqual([
       { to: 1 },
       { from: 2, to: 3 },
       {},
@@ -162,7 +162,7 @@ describe.each(Object.entries(ways))("in %s", (way, open) => {
     expect(await sorted(tickets.find("byStatus", { equal: ["open"] }))).toEqual(["a", "c"]);
     expect(await tickets.count({ where: { status: null } })).toBe(0);
     expect(await tickets.count({ where: { status: { $ne: "open" } }, scan: true })).toBe(1);
-    expect((await tickets.count({ groupBy: ["status"] })).map(({ count }: any) => count)).toEqual([1, 2]);
+    expect((await tickets.count({ groupBy: ["status"] })).map(({ count }) => count)).toEqual([1, 2]);
     await expect(keysOf(tickets.find({ orderBy: ["status"] }))).rejects.toThrow(/backfill/);
     expect(await tickets.backfill()).toEqual({ examined: 3, matched: 1, changed: 1 });
     expect(await tickets.backfill()).toEqual({ examined: 3, matched: 0, changed: 0 });
@@ -175,7 +175,7 @@ describe.each(Object.entries(ways))("in %s", (way, open) => {
       Array.from({ length: 20 }, (_, at) => [`old${at}`, { assignee: at < 5 ? null : "ada" }]),
     );
     await filled({ ...old, new: { owner: "bob" } }, options);
-    const migrate = ({ assignee }: any) => ({ owner: assignee });
+    const migrate = ({ assignee }) => ({ owner: assignee });
     const tickets = reopened({ ...options, schema: z.object({ owner: z.string().nullable() }), migrate });
     for (const owner of [null, "ada"]) {
       await expect(tickets.count({ where: { owner } })).rejects.toThrow(/backfill/);
@@ -196,7 +196,7 @@ describe.each(Object.entries(ways))("in %s", (way, open) => {
     });
     const tickets = reopened({ ...options, schema });
     const values = async () =>
-      (await tickets.getMany(["a", "b", "c"])).map((each: any) => Object.values(each.found.value).join());
+      (await tickets.getMany(["a", "b", "c"])).map((each) => Object.values(each.found.value).join());
     expect((await tickets.patch("a", { rename: { "/assignee": "/owner" } })).value).toMatchObject({ owner: "ada" });
     await tickets.patchWhere({ all: true }, { rename: { "/assignee": "/owner" } });
     await expect(tickets.patchWhere({ all: true }, { increment: { "/credits": -1 } })).rejects.toMatchObject({
@@ -253,7 +253,7 @@ test("a bucket has up to 32 indexes", async () => {
 
 describe("I2911: a unique index", () => {
   const indexes = { byEmail: { paths: ["/email"], unique: true } };
-  const usersOf = (name = `users${++buckets}`) => kv.consistentBucket<any>(name, { indexes });
+  const usersOf = (name = `users${++buckets}`) => kv.consistentBucket(name, { indexes });
   const TAKEN = { code: "not-unique", effect: "none", message: expect.stringContaining("byEmail") };
 
   test("lets one of many concurrent writers win, and refuses every kind of write", async () => {
@@ -295,13 +295,13 @@ describe("I2911: a unique index", () => {
     const users = usersOf();
     for (const end of ["1", "2"]) await users.put(end, { email: "x".repeat(600) + end });
     await expect(users.put("3", { email: `${"x".repeat(600)}2` })).rejects.toMatchObject(TAKEN);
-    const teams = kv.consistentBucket<any>("teams", inCollection({ indexes }));
+    const teams = kv.consistentBucket("teams", inCollection({ indexes }));
     for (const key of ["one", "two"]) await teams.collection(key).put("ada", { email: "a" });
     await expect(teams.collection("one").put("bob", { email: "a" })).rejects.toMatchObject(TAKEN);
   });
 
   test("is not ready while two items from before have one value", async () => {
-    await kv.consistentBucket<any>("before").putMany(["a", "b"].map((key) => ({ key, value: { email: "same" } })));
+    await kv.consistentBucket("before").putMany(["a", "b"].map((key) => ({ key, value: { email: "same" } })));
     const users = usersOf("before");
     await expect(users.indexes({ wait: "1m" })).rejects.toMatchObject({
       code: "not-unique",

@@ -7,7 +7,7 @@ import type { Failure, Outcome } from "../base/failure.js";
 import type { Stamp } from "../base/hlc.js";
 import type { Computation, Primitives } from "../base/primitives.js";
 import type { Ballot } from "./ballot.js";
-import type { Permit, UniqueValue } from "./permits.js";
+import type { NeedsPermit, Permit } from "./permit.js";
 import type { OperationName } from "./receipts.js";
 import type { Content, Register } from "./register.js";
 import type { Published } from "./streams/outbox.js";
@@ -125,12 +125,3 @@ export type Answer =
   | { readonly kind: "refused"; readonly failure: Failure }
   | { readonly kind: "blocked" | "shown"; readonly seen: Seen }
   | NeedsPermit;
-
-export interface NeedsPermit {
-  readonly kind: "needs-permit";
-  readonly ticket: Ballot;
-  readonly values: readonly UniqueValue[];
-  /** As in `UniqueRule`. */
-  readonly guard: number;
-  readonly seen?: undefined;
-}

@@ -13,7 +13,8 @@ import { earlierAttempt, isFinalRefusal, refusedBefore, type EarlierAttempt } fr
 import { NO_BALLOT, type Ballot } from "./ballot.js";
 import type { Answer, Occasion, Operation, Seen, RegisterStep, Work } from "./operation.js";
 import { covers, extended } from "./past.js";
-import { valuesToLock, type Tickets, type UniqueRule, type UniqueValue } from "./permits.js";
+import type { UniqueValue } from "./permit.js";
+import { valuesToLock, type Tickets, type UniqueRule } from "./tickets.js";
 import { countOf, DRAWN_BY_NODE, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now, type Searched } from "./retries.js";

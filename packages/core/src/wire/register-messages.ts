@@ -6,8 +6,7 @@ import { unreachable } from "../base/assert.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
 import { readBallot, readTerm, writeBallot, writeTerm, type Ballot, type Term } from "../consensus/ballot.js";
-import type { NeedsPermit } from "../consensus/operation.js";
-import type { Permit } from "../consensus/permits.js";
+import type { NeedsPermit, Permit } from "../consensus/permit.js";
 import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";
@@ -126,7 +125,7 @@ export interface Propose {
  *   when that is resolved.
  * - `shown`: it changed nothing, and only returns the register's content. consensus/operation.ts has more on these
  *   four.
- * - `needs-permit`: it changed nothing, because it would change unique values (consensus/permits.ts).
+ * - `needs-permit`: it changed nothing, because it would change unique values (consensus/tickets.ts).
  * - `elsewhere`: nothing was done, because another member is the proposer.
  * - `failed`, `outranked`: no state that includes the operation is known to have been chosen by a majority; with
  *   `outranked`, because of another proposer's higher term. The failure's `effect` tells whether such a state was

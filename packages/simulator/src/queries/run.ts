@@ -43,7 +43,8 @@ export async function runQueries(seed: number, options: RunOptions): Promise<Run
   const play = async (): Promise<void> => {
     while (!site.settled) await sleep(timeline, 200);
     const connect = async (name: string) => (await connectOver(site, name)).kv;
-    const [judge, counter] = [await connect("judge"), await connect("counter")];
+    const judge = await connect("judge");
+    const counter = await connect("counter");
     const writers = await Promise.all(Array.from({ length: WRITERS }, (_, at) => connect(`writer${at + 1}`)));
     await accounts.prepare(judge);
     await tallies.prepare(judge);

@@ -3,8 +3,8 @@
  * needs from transactions, streams and the clock.
  */
 import type { KeyId } from "../../base/key-id.js";
-import type { Answer, NeedsPermit, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
-import type { Permit } from "../../consensus/permits.js";
+import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
+import type { NeedsPermit, Permit } from "../../consensus/permit.js";
 import type { Value } from "../../consensus/register.js";
 import type { Recorder } from "../../consensus/round.js";
 import type { Outbox } from "../../consensus/streams/outbox.js";

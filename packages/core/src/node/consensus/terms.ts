@@ -11,7 +11,7 @@ import type { Scope } from "../../base/scope.js";
 import type { Cancel, Task } from "../../base/task.js";
 import { compareTerms, NO_BALLOT, termAfter, type Ballot, type Term } from "../../consensus/ballot.js";
 import type { Electorate } from "../../consensus/majorities.js";
-import { Tickets } from "../../consensus/permits.js";
+import { Tickets } from "../../consensus/tickets.js";
 import type { Placement } from "../../ring/placement.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";

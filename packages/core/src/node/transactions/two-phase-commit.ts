@@ -11,7 +11,7 @@ import { AT_RECORD } from "../../base/names.js";
 import { all, first, run, sleep, waitFor, type Task } from "../../base/task.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Answer, RegisterFunction } from "../../consensus/operation.js";
-import type { Permit } from "../../consensus/permits.js";
+import type { Permit } from "../../consensus/permit.js";
 import type { Verdict } from "../../consensus/transactions/intent.js";
 import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";

@@ -6,7 +6,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
 import { all, run, type Task } from "../../base/task.js";
-import type { UniqueValue } from "../../consensus/permits.js";
+import type { UniqueValue } from "../../consensus/permit.js";
 import type { Reply } from "../api/api.js";
 import type { HeldValues, UniqueValues, UniqueWrite } from "../consensus/api.js";
 import { indexPage, UNHEARD_OF, type IndexPagesParts } from "./index-pages.js";

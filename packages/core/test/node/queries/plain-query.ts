@@ -90,7 +90,7 @@ function compare(a: unknown, b: unknown): number {
 function holds(value: unknown, test: unknown): boolean {
   const equals = (other: unknown): boolean => isDeepStrictEqual(value ?? null, other);
   if (!isFields(test) || !Object.keys(test).some((name) => name.startsWith("$"))) return equals(test);
-  return Object.entries(test).every(([name, operand]: [string, any]) => {
+  return Object.entries(test).every(([name, operand]) => {
     const order = (operand === null ? equals(null) : typeof value === typeof operand) ? compare(value, operand) : NaN;
     const list = Array.isArray(value) ? value : undefined;
     const tests: Record<string, () => boolean | undefined> = {

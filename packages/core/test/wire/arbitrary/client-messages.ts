@@ -2,6 +2,7 @@
 import { documentActions } from "../../../src/base/document-action.js";
 import { putResults } from "../../../src/wire/client-messages.js";
 import * as fc from "fast-check";
+import { queryActions } from "../../../src/base/query-action.js";
 import { failureCodes, failureReasons, type Failure } from "../../../src/base/failure.js";
 import type { QuorumArg } from "../../../src/base/quorum-arg.js";
 import { tracedAnswers, tracedQuestions, type Trace, type TracedCall } from "../../../src/base/trace.js";
@@ -298,6 +299,26 @@ export const clientMessages = {
     kind: kind("client-find-said"),
     cursor: text,
     items: list(fc.record({ key: text, sort: optional(text), got, cursor: text })),
+  }),
+  "client-query": fc.record({
+    kind: kind("client-query"),
+    bucket: text,
+    action: fc.constantFrom(...queryActions),
+    key: optional(text),
+    prefix: optional(text),
+    body: text,
+    limit: natural,
+    r: quorum,
+    w: quorum,
+    cursor: text,
+    declared: optional(text),
+    writer: optional(text),
+  }),
+  "client-query-said": fc.record({
+    kind: kind("client-query-said"),
+    items: list(fc.record({ key: text, sort: optional(text), got, cursor: text })),
+    summary: text,
+    cursor: text,
   }),
   "client-range": fc.record({
     kind: kind("client-range"),

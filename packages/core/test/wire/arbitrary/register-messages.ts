@@ -10,7 +10,13 @@ export const registerMessages = {
   surveys: fc.record({ kind: kind("surveys"), keys: list(fc.record({ id: bytes(), term, known: ballot })) }),
   accepts: fc.record({
     kind: kind("accepts"),
-    states: list(fc.record({ ...state, longResults: list(fc.record({ ballot, result: bytes() })) })),
+    states: list(
+      fc.record({
+        ...state,
+        longResults: list(fc.record({ ballot, result: bytes() })),
+        guard: optional(u32.filter((guard) => guard > 0)),
+      }),
+    ),
   }),
   "owner-said": fc.record({
     kind: kind("owner-said"),
@@ -33,6 +39,7 @@ export const registerMessages = {
     isRetry: fc.boolean(),
     insists: fc.boolean(),
     revision: optional(natural),
+    permit: optional(fc.record({ ticket: ballot, refusal: optional(failure) })),
   }),
   proposed: fc.record({
     kind: kind("proposed"),
@@ -41,6 +48,12 @@ export const registerMessages = {
       fc.record({ kind: fc.constantFrom("blocked", "shown"), seen: bytes() }),
       fc.record({ kind: fc.constantFrom("refused", "failed", "outranked"), failure }),
       fc.record({ kind: fc.constant("elsewhere"), proposer: text }),
+      fc.record({
+        kind: fc.constant("needs-permit"),
+        ticket: ballot,
+        guard: u32,
+        values: list(fc.record({ index: text, name: text, parts: list(text), isAdded: fc.boolean() })),
+      }),
     ),
   }),
   result: fc.record({ kind: kind("result"), id: bytes(), ballot }),

@@ -15,7 +15,7 @@ async function post(
   body: unknown,
   token = served.token,
   headers = {},
-): Promise<{ status: number; json: any }> {
+): Promise<{ status: number; json }> {
   const text = typeof body === "string" ? body : JSON.stringify(body);
   const url = urlOf(`${path}${path.startsWith("/v1/queries") ? `${path.includes("?") ? "&" : "?"}timeout=60s` : ""}`);
   const response = await fetch(url, {
@@ -29,7 +29,7 @@ async function post(
 const kvorum = (...args: string[]) => runCli([...args, "--url", urlOf(), "--token", served.token!]);
 
 async function filled(name: string) {
-  const tickets = kv.documents<any>(name, { indexes, merge: { "/n": "sum" } });
+  const tickets = kv.documents(name, { indexes, merge: { "/n": "sum" } });
   const entries = ["acme/1", "acme/2", "acme/3", "zeta/1", "zeta/2"].map((key, n) => ({
     key,
     value: { subject: `Printer ${key}`, status: n % 2 ? "closed" : "open", n },
@@ -48,7 +48,7 @@ test("HTTP finds, counts, explains, patches and deletes", async () => {
   const tickets = await filled("web");
   const query = { where: { status: "open" }, orderBy: ["-n"], limit: 2 };
   const first = (await post("/v1/queries/web?siblings=document", query)).json;
-  expect(first.entries.map(({ key, merged }: any) => [key, merged.n])).toEqual([
+  expect(first.entries.map(({ key, merged }) => [key, merged.n])).toEqual([
     ["zeta/2", 4],
     ["acme/3", 2],
   ]);
@@ -93,7 +93,7 @@ test("HTTP finds, counts, explains, patches and deletes", async () => {
 });
 
 test("a large document is examined and changed like a small one", async () => {
-  const big = kv.documents<any>("big");
+  const big = kv.documents("big");
   await big.put("a", { kind: "x", lines: Array.from({ length: 30_000 }, (_, n) => ({ n })) });
   const query = { where: { lines: { $elemMatch: { n: 29_999 } } }, scan: true };
   expect(await big.patchWhere(query, { kind: "y" })).toMatchObject({ changed: 1 });
@@ -164,16 +164,16 @@ test("a unique index is added at the command line, and refuses a put over HTTP w
 
 test("I2913: what a grant learns is the same whatever lies beyond its keys", async () => {
   const tickets = await filled("shared");
-  const { token: grantKey } = (
+  const { grantKey } = (
     await kvorum("token", "create", "web", "--grants", "--right", "read,write,list", "--bucket", "shared", "--json")
-  ).json as any;
+  ).json;
   const grant = await signGrant(grantKey, {
     user: "ada",
     ttl: "1h",
     allow: [{ bucket: "shared", prefix: "acme/", rights: ["read", "write", "list"] }],
   });
   const page = await connect(urlOf(), { token: grant, timeout: 60_000 });
-  const own = page.documents<any>("shared");
+  const own = page.documents("shared");
   const where = { status: "open" };
   const learnt = async () => [
     ...(await Promise.all(

@@ -7,21 +7,11 @@
  * presenting it with a read (I2911).
  */
 import { equalBytes, type TextCodec } from "../base/bytes.js";
-import { ok, type Failure, type Outcome } from "../base/failure.js";
+import { ok, type Outcome } from "../base/failure.js";
 import { compareTerms, type Ballot, type Term } from "./ballot.js";
+import type { Permit, UniqueValue } from "./permit.js";
 import type { Content, Value } from "./register.js";
 import { decodeIntent } from "./transactions/intent.js";
-
-/** The values that an item has at the paths of one unique index. */
-export interface UniqueValue {
-  readonly index: string;
-  /** A hash that is the same for the values that must not repeat. */
-  readonly name: string;
-  /** The parts of the index key under which items with these values are listed. */
-  readonly parts: readonly string[];
-  /** False if the write drops the value. */
-  readonly isAdded: boolean;
-}
 
 /** The unique indexes of an item's bucket. */
 export interface UniqueRule {
@@ -29,12 +19,6 @@ export interface UniqueRule {
   readonly guard: number;
   /** The values in which two states of the item differ. It fails if an index cannot take one that is added. */
   changesOf(before: Value | undefined, after: Value | undefined): Outcome<readonly UniqueValue[]>;
-}
-
-export interface Permit {
-  readonly ticket: Ballot;
-  /** Set if a value is taken. The proposer then refuses the write, with a receipt, so that all its attempts fail. */
-  readonly refusal?: Failure | undefined;
 }
 
 /** A coordinator presents each ticket unless it dies. A write whose ticket was forgotten gets a new one. */
