@@ -22,6 +22,7 @@ const USUAL = {
   waitMs: 0,
   index: "own",
   filter: "{}",
+  body: '{"where":{"n":{"$gt":0}},"scan":true}',
   start: "",
   context: new Uint8Array(),
   contentType: "application/json",
@@ -31,7 +32,7 @@ const USUAL = {
   action: "put",
 };
 const LEFT_OUT = new Set(
-  "r w end sort operation ifMatch ifNoneMatch ifVersion keepsValue changes touch patch document explain reservation idempotencyKey ttlSeconds expiresAtMs".split(
+  "r w end sort operation ifMatch ifNoneMatch ifVersion keepsValue changes touch patch document explain reservation idempotencyKey ttlSeconds expiresAtMs declared".split(
     " ",
   ),
 );
@@ -56,6 +57,7 @@ export async function messagesOf(kind: Message["kind"]): Promise<Message[]> {
 function ofAda(sample: object, place: { bucket: string; id(key: string): Uint8Array }, key: string) {
   const fieldOf = (name: string, value: unknown): unknown => {
     if (value === undefined || LEFT_OUT.has(name)) return undefined;
+    if (name === "action" && "body" in sample) return value;
     if (name in USUAL) return USUAL[name];
     if (name === "value") return "op" in sample ? undefined : utf8('{"n":3}');
     if (/bucket/i.test(name)) return place.bucket;
