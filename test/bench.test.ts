@@ -195,6 +195,12 @@ test.for([
   expect(failure).toMatchObject({ code: 2, stderr });
 });
 
+test("queries: a help desk's requests and a backfill are measured", async () => {
+  const { stdout } = await run("queries", "--members", "1", "--tickets", "200", "--rounds", "1");
+  expect(stdout).toMatch(/\| a grouped count of one tenant \| [\d.]+ \|/);
+  expect(stdout).toMatch(/\| a backfill \| [1-9][\d,]* \|/);
+});
+
 test("indexes: find equals entries after a kill and a restart, and searches and updates are measured", async () => {
   const sizes = ["--members", "1", "--documents", "1000", "--records", "100", "--reads", "10"];
   const brief = ["--rounds", "1", "--seconds", "0.3", "--warmup", "0.05"];

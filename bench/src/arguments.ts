@@ -4,7 +4,7 @@ import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "repair backups migration growth size frames ordinary flood storm tail shares secure consistent ranges queue indexes dynamodb links poor-links subscriptions yjs offline".split(
+  "repair backups migration growth size frames ordinary flood storm tail shares secure consistent ranges queue indexes queries dynamodb links poor-links subscriptions yjs offline".split(
     " ",
   );
 

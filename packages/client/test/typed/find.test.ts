@@ -137,12 +137,12 @@ test("I1007: a search that cannot be answered as it was meant is refused", async
   expect(await rejection(collect(documents.find("byM")))).toMatchObject({ code: "not-found" });
 });
 
-const nine = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`i${at}`, byN]));
+const tooMany = Object.fromEntries(Array.from({ length: 33 }, (_, at) => [`i${at}`, byN]));
 
 test.each([
   [[byN], /maps names to indexes/],
   [new Map([["byN", byN]]), /maps names to indexes/],
-  [nine, /at most 8 indexes, not 9/],
+  [tooMany, /at most 32 indexes, not 33/],
   [{ "..": byN }, /an index's name is .* not "\.\."/],
   [{ byN: ["/n"] }, /byN must be an object/],
   [{ byN: { path: "/n" } }, /byN has no "path"/],
@@ -155,7 +155,7 @@ test.each([
   [{ byN: { paths: ["/a/*/*"] } }, /2 times \*/],
   [{ byN: { paths: ["/n"], local: "yes" } }, /true or false/],
   [{ byN: { paths: ["/n"], local: true } }, /needs an ordered bucket/],
-  [{ byN: { paths: [`/${"é".repeat(290)}`] } }, /603 bytes as JSON, and the limit is 600/],
+  [{ byN: { paths: [`/${"é".repeat(4_090)}`] } }, /8203 bytes as JSON, and the limit is 8192/],
 ])("the indexes %o are refused, and nothing changes", async (indexes, message) => {
   const kv = await fake();
   const error = await rejection(kv.configure("b", { ttl: 60, indexes: indexes as never }));

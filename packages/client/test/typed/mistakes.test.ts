@@ -25,11 +25,10 @@ const collections = queried.map((each) => each.collection("k"));
 test.each<[string, any[], (place: any) => unknown, string]>([
   ["a field beside an operation", all, (it) => it.patch("k", { increment: { "/n": 1 }, title: "a" }), 'write "set":{"/title":…}'],
   ["a name in place of a path", all, (it) => it.patch("k", { increment: { "a.n": 1 } }), 'such as "/a/n"'],
-  ["an operator of another store", all, (it) => it.patch("k", { $inc: { n: 1 } }), 'the operations are "set", "increment"'],
+  ["an operator of another store", all, (it) => it.patch("k", { $inc: { n: 1 } }), 'the operations are "set", "rename", "increment"'],
   ["a function as a patch", all, (it) => it.patch("k", (old: unknown) => old), "use update"],
   ["fields as an update", all, (it) => it.update("k", { n: 1 }), "use patch"],
-  ["a count without an index", queried, (it) => it.count(), 'count("byOwner", { equal: ["ada"] }); keys()'],
-  ["a filter in place of an index", queried, (it) => it.find({ owner: "ada" }).toArray(), "takes the name of an index"],
+  ["a filter in place of a query", queried, (it) => it.find({ owner: "ada" }).toArray(), "as in { where: { owner: … } }"],
   ["values in place of options", [...queried, ...collections], (it) => it.find("byTag", ["a"]).toArray(), 'find("byTag", { equal: ['],
   ["a value in place of options", [...queried, ...collections], (it) => it.count("byTag", "a"), 'count("byTag", { equal: ['],
   ["documents in a transaction", [documents, collections[0], all[2]], (it) => kv.transaction((tx: any) => tx.get(it, "k")), "eventually consistent"],

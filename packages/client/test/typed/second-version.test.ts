@@ -322,9 +322,10 @@ describe.each(ALL)("an edit in %s", (kind) => {
 });
 
 test("find has a document after an update that only confirms its default", async () => {
-  const { v2, key } = await holding("documents", adding({ archived: z.boolean().default(false) }));
+  const { v1, v2, key } = await holding("documents", adding({ archived: z.boolean().default(false) }));
   await v2.update(key, (old: any) => ({ ...old, archived: false }));
-  expect(await v2.find("archived", { equal: [false] }).toArray()).toContainEqual(expect.objectContaining({ key }));
+  // Without a schema, only a stored value is found.
+  expect(await v1.find("archived", { equal: [false] }).toArray()).toContainEqual(expect.objectContaining({ key }));
 });
 
 test("a transaction, a batch and a patch with ifVersion start from the shown value", async () => {

@@ -5,6 +5,7 @@ import { sleep } from "../applications/virtual-time.js";
 import { insisted, tried, type Stage } from "./stage.js";
 
 export const TAKEN = "values that were taken";
+export const ADDED = "unique indexes that were added during the writes";
 export const SWAPS = "swaps of unique values";
 
 interface Account {
@@ -17,13 +18,24 @@ const KEYS = ["a", "b", "c", "d", "e", "f"];
 const VALUES = ["v", "w", "x", "y"];
 const INDEXES = { byEmail: { paths: ["/email"], unique: true }, byAlias: { paths: ["/aliases/*"], unique: true } };
 
-const accountsOf = (kv: Kvorum) => kv.consistentBucket<Account>("accounts", { indexes: INDEXES, timeout: 2_500 });
+/** Only the judge declares the indexes. */
+const accountsOf = (kv: Kvorum, indexes?: typeof INDEXES) =>
+  kv.consistentBucket<Account>("accounts", { indexes, timeout: 2_500 });
 
 export class Accounts {
+  /** Whether the indexes have been ready, from which moment on no value may repeat. */
+  #isUnique = false;
+
   constructor(private readonly stage: Stage) {}
 
-  async prepare(kv: Kvorum): Promise<void> {
-    await insisted(this.stage, "declare the accounts", () => accountsOf(kv).indexes({ wait: "1m" }));
+  /** Unless `isIndexed`, the indexes are added only while the programs write, and nodes hear of them at different times. */
+  async prepare(kv: Kvorum, isIndexed: boolean): Promise<void> {
+    await insisted(this.stage, "declare the accounts", () => (isIndexed ? this.#index(kv) : accountsOf(kv).get("a")));
+  }
+
+  async #index(kv: Kvorum): Promise<void> {
+    await accountsOf(kv, INDEXES).indexes({ wait: "2s" });
+    this.#isUnique = true;
   }
 
   async work(kv: Kvorum, name: string, untilMs: number): Promise<void> {
@@ -43,7 +55,7 @@ export class Accounts {
         visit: () => accounts.patch(key, { increment: { "/visits": 1 } }),
         clear: () => accounts.put(key, { email: null }),
         delete: () => accounts.delete(key),
-        deleteWhere: () => accounts.deleteWhere({ where: { email } }),
+        deleteWhere: () => accounts.deleteWhere({ where: { email }, scan: true }),
         pair: () =>
           transaction((tx) => {
             tx.put(accounts, key, { email });
@@ -64,14 +76,22 @@ export class Accounts {
   }
 
   async watch(kv: Kvorum, untilMs: number): Promise<void> {
-    const { site } = this.stage;
-    for (; site.nowMs < untilMs; await sleep(site.timeline, 150)) await tried(this.stage, "look", () => this.#look(kv));
+    const { site, count } = this.stage;
+    if (!this.#isUnique) await sleep(site.timeline, site.rng("index").below(3_000));
+    for (; site.nowMs < untilMs; await sleep(site.timeline, 150)) {
+      if (this.#isUnique) await tried(this.stage, "look", () => this.#look(kv));
+      else if ((await tried(this.stage, "add the indexes", () => this.#index(kv))) === undefined) count(ADDED);
+    }
   }
 
   /** Every address that no account has must be free, and no lock may be left. */
   async judge(kv: Kvorum): Promise<void> {
     const { report } = this.stage;
     for (const key of this.#locks()) report("no-value-stays-claimed", `the lock ${key} is left`);
+    if (!this.#isUnique) {
+      await insisted(this.stage, "delete the duplicates", () => accountsOf(kv).deleteWhere({ all: true }));
+      await this.prepare(kv, true);
+    }
     let all: Account[] = [];
     await insisted(this.stage, "look", async () => (all = await this.#look(kv)));
     for (const email of VALUES) {

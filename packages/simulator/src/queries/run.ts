@@ -46,7 +46,7 @@ export async function runQueries(seed: number, options: RunOptions): Promise<Run
     const judge = await connect("judge");
     const counter = await connect("counter");
     const writers = await Promise.all(Array.from({ length: WRITERS }, (_, at) => connect(`writer${at + 1}`)));
-    await accounts.prepare(judge);
+    await accounts.prepare(judge, site.rng("accounts").chance(2 / 3));
     await tallies.prepare(judge);
     const untilMs = timeline.nowMs + ACTIVE_MS;
     await Promise.all([

@@ -108,6 +108,26 @@ describe("the work of a query", () => {
   });
 });
 
+it.each(["plain", "ordered-consistent"] as const)(
+  "I2914: a bulk write in a %s bucket tests its filter again",
+  (kind) => {
+    const desk = new Desk(kind);
+    const items = ["changed", "deleted", "same"].map((key) => (kind === "plain" ? { key } : { key, sort: "s" }));
+    for (const item of items) desk.save(item, { status: "open" });
+    const query = { where: { status: "open" }, scan: true };
+    const listed = valueOf(desk.ask({ ...query, dryRun: true }, { action: "delete" })).summary;
+    expect(listed["matched"]).toBe("3");
+    desk.save(items[0], { status: "closed" });
+    desk.save(items[1], undefined);
+    const step = { ...query, items, run: JSON.parse(listed["run"]), patch: { seen: true } };
+    expect(valueOf(desk.ask(step, { action: "patch" })).summary).toMatchObject({ matched: "1", changed: "1" });
+    expect(Object.fromEntries(desk.entries().map(({ key, value }) => [key, value]))).toEqual({
+      changed: { status: "closed" },
+      same: { status: "open", seen: true },
+    });
+  },
+);
+
 it("32 indexes reach all members, survive a restart, and can be replaced by a few", () => {
   const desk = new Desk("plain");
   const indexes = Object.fromEntries(

@@ -40,8 +40,8 @@ describe("over HTTP", () => {
     const { status: _, ...listed } = await get("indexes/todos");
     expect(listed).toEqual({
       indexes: [
-        { name: "byTag", paths: ["/tags/*", "/due"], local: false, ready: true },
-        { name: "byDue", paths: ["/done", "/due"], local: true, ready: true },
+        { name: "byTag", paths: ["/tags/*", "/due"], local: false, ready: true, progress: 1 },
+        { name: "byDue", paths: ["/done", "/due"], local: true, ready: true, progress: 1 },
       ],
     });
     const { indexes } = documents.IndexList.parse(await get("indexes/todos?progress=true"));

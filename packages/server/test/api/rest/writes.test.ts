@@ -242,6 +242,8 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   "subscription-ended": 410,
   "bad-value": 422,
   "kind-fixed": 409,
+  "needs-index": 400,
+  "not-unique": 409,
   "bucket-linked": 409,
   "link-refused": 409,
   "transaction-conflict": 409,

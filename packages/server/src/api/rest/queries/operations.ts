@@ -23,7 +23,7 @@ const reading = {
   metric: "find",
   tags: ["keys"],
   parameters: scope,
-  requestBody: { content: jsonContent("Query") },
+  requestBody: { required: false, content: jsonContent("Query") },
 } as const;
 
 const changing = {
