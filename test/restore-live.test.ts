@@ -126,9 +126,10 @@ beforeAll(async () => {
     prices: { conflicts: "lww", r: 1 },
     sales: { ordered: true },
     seats: { consistency: "consistent", ordered: true, ttl: 86_400 },
-    ledger: { consistency: "consistent" },
+    ledger: { consistency: "consistent", indexes: { byEmail: { paths: ["/email"], unique: true } } },
   };
   for (const [bucket, each] of Object.entries(settings)) await configure(http(), bucket, each);
+  for (const key of ["ada", "bob"]) await set(http(), kv("ledger", key), { email: key });
   for (const at of range(20)) {
     await set(http(), kv("carts", `k${at}`), { n: 10, name: "saved" }, at % 2 === 0 ? { "kvorum-ttl": "none" } : {});
     await set(http(), kv("prices", `k${at}`), at);
@@ -275,11 +276,14 @@ it("indexes find the restored values, and a conflict with a delete that is not r
   expectDone(found, { entries: [{ key: "summed" }] });
 });
 
-it("a consistent bucket comes back with whole transactions", async () => {
-  await set(http(), kv("ledger", "new"), 1);
+it("a consistent bucket comes back with whole transactions, and with unique values that were swapped", async () => {
+  for (const [key, email] of Object.entries({ new: "new", ada: "other", bob: "ada" }))
+    await set(http(), kv("ledger", key), { email });
+  await set(http(), kv("ledger", "ada"), { email: "bob" });
   expectDone(await restore("--bucket", "ledger", ...REPLACE), { deleted: 1 });
   const { keys } = await contentOf(http(), "ledger");
-  expect(Object.keys(keys)).toHaveLength(6);
+  expect(Object.keys(keys)).toHaveLength(8);
+  for (const key of ["ada/", "bob/"]) expect(keys[key]).toEqual(saved["ledger"]["keys"][key]);
   for (const at of range(3)) expect(keys[`a${at}/`]).toEqual(keys[`b${at}/`]);
 });
 

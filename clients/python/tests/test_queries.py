@@ -123,3 +123,15 @@ def test_a_unique_value_is_taken_once(kv, name):
     users.put("bob", {"email": "a@example.com"})
     with pytest.raises(kvorum.ValidationError, match="consistent_bucket"):
         kv.documents(name, indexes=indexes)
+
+
+def test_a_model_refuses_a_filter_that_takes_a_list_for_its_element(kv, name):
+    class Tagged(BaseModel):
+        tags: list[str] | None = None
+
+    tagged = kv.documents(name, model=Tagged)
+    tagged.put("a", Tagged(tags=["vip"]))
+    for where in ({"tags": "vip"}, {"$or": [{"tags": {"$nin": ["vip"]}}]}):
+        with pytest.raises(kvorum.ValidationError, match=r"\$all"):
+            tagged.count(where=where, scan=True)
+    assert [tagged.count(where={"tags": test}, scan=True) for test in (["vip"], None, {"$size": 1})] == [1, 0, 1]

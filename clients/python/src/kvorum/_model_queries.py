@@ -17,12 +17,14 @@ type Names = tuple[str, ...]
 
 _UNSURE = sentinel("_UNSURE")
 _EACH = "*"
+_COMPARISONS = ("$eq", "$ne", "$gt", "$gte", "$lt", "$lte", "$beginsWith")
 _WRAPPERS = ("definitions", "model", "dataclass", "nullable", "default", "function-after")
 
 
 class ModelOfQuery:
     def __init__(self, model: Model, where: Any, ordering: list[Names], others: list[Names]) -> None:
         """`others` has the paths that the query depends on beside those of `where` and of its order."""
+        _refuse_missed_arrays(model.core_schema, where)
         self._model = model
         self._tells_null = '"$exists"' in dumps(where)
         self._paths = [*dict.fromkeys([*_tested(where), *ordering, *others])]
@@ -89,23 +91,59 @@ def _tested(where: Any, above: Names = ()) -> Iterator[Names]:
             yield above
 
 
+def _refuse_missed_arrays(root: Json, where: Any) -> None:
+    """`{"tags": "vip"}` matches no list, although other stores let it match an element."""
+    for path, test in where.items() if isinstance(where, dict) else ():
+        if path in ("$and", "$or", "$nor", "$not"):
+            for each in test if isinstance(test, list) else [test]:
+                _refuse_missed_arrays(root, each)
+        elif _is_of_scalar(test) and _is_array(root, names_in(path)):
+            remedy = f'match its elements with $all, as in {{{dumps(path)}: {{"$all": ["a"]}}}}, or with $elemMatch'
+            raise bad_parameter(f"the filter would never match the array {dumps(path)}: {remedy}")
+
+
+def _is_of_scalar(test: Any) -> bool:
+    if not isinstance(test, dict):
+        return test is not None and not isinstance(test, list)
+    operands = [each for name, each in test.items() if name in _COMPARISONS]
+    operands += [*test[name] for name in ("$in", "$nin") if isinstance(test.get(name), list)]
+    return any(_is_of_scalar(each) for each in operands)
+
+
+def _is_array(root: Json, names: Names) -> bool:
+    schema = _unwrapped(root, root)
+    for name in names:
+        if (field := _field_of(schema, name)) is None:
+            return False
+        schema = _unwrapped(root, field["schema"])
+    return schema["type"] in ("list", "set", "frozenset", "tuple") and "serialization" not in schema
+
+
+def _unwrapped(root: Json, schema: Json) -> Json:
+    definitions = {each["ref"]: each for each in root.get("definitions", ())}
+    while schema["type"] in (*_WRAPPERS, "definition-ref"):
+        schema = schema.get("schema") or definitions[schema["schema_ref"]]
+    return schema
+
+
+def _field_of(schema: Json, name: str) -> Json | None:
+    fields = schema.get("fields", ())
+    named = fields if isinstance(fields, dict) else {each["name"]: each for each in fields}
+    return next((each for key, each in named.items() if each.get("serialization_alias", key) == name), None)
+
+
 def _fillings(root: Json, names: Names) -> list[tuple[Names, Any]]:
     """The defaults along a path in a core schema of Pydantic, each as a constant or as `_UNSURE`."""
-    definitions = {each["ref"]: each for each in root.get("definitions", ())}
     schema, found = root, list[tuple[Names, Any]]()
     for at, name in enumerate(names):
-        while schema["type"] in (*_WRAPPERS, "definition-ref"):
-            schema = schema.get("schema") or definitions[schema["schema_ref"]]
+        schema = _unwrapped(root, schema)
         if schema["type"] in ("any", "list", "dict"):
             schema = schema.get("items_schema") or schema.get("values_schema") or {"type": "any"}
             continue
         # A validator that runs first, a union or a choice of names may find the value elsewhere.
-        fields = schema.get("fields")
-        if fields is None:
+        if "fields" not in schema:
             return [*found, (names, _UNSURE)]
-        named = fields if isinstance(fields, dict) else {each["name"]: each for each in fields}
-        field = next((each for key, each in named.items() if each.get("serialization_alias", key) == name), None)
-        if field is None:
+        if (field := _field_of(schema, name)) is None:
             return found
         if field.get("validation_alias", name) != name:
             return [*found, (names, _UNSURE)]

@@ -1,7 +1,6 @@
 /** Queries, bulk changes and unique values through the client, as a help desk uses them. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { z } from "zod";
-import type { Kvorum } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
 let kv: Awaited<ReturnType<typeof openFake>>;

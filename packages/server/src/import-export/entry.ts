@@ -41,6 +41,8 @@ export interface Rejected {
    * `skipped`: the item is left out on purpose, like symbolic links and devices. `failed`: it should have been stored.
    */
   readonly kind: "skipped" | "failed";
+  /** Set if another item has one of this item's unique values. */
+  readonly isNotUnique?: true;
 }
 
 /**

@@ -230,7 +230,12 @@ class Importer {
     }
     if (isTooLarge(error)) return this.#tooLarge(entry);
     const reason = error instanceof CliError ? problemLine(error.problem) : messageOf(error);
-    this.summary.failed.push({ where: shownItem(entry), reason, kind: "failed" });
+    this.summary.failed.push({
+      where: shownItem(entry),
+      reason,
+      kind: "failed",
+      ...(isNotUnique(error) && { isNotUnique: true }),
+    });
     if (isGone(error)) this.gone ??= error;
   };
 
@@ -254,6 +259,11 @@ function sizeOf({ bytes, later }: ImportEntry): number {
  */
 function identityOf({ key, sort = "" }: ImportEntry): string {
   return sort === "" ? key : `${key}\ud800${sort}`;
+}
+
+function isNotUnique(error: unknown): boolean {
+  if (error instanceof KvorumError) return error.code === "not-unique";
+  return error instanceof CliError && error.problem.type === "urn:kvorum:not-unique";
 }
 
 function isTooLarge(error: unknown): boolean {

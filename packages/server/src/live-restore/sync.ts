@@ -131,9 +131,16 @@ export class Sync {
     let failed: readonly Rejected[] = [];
     if (total > 0) {
       const lapsed: Stored[] = [];
-      failed = await this.#step(`writing ${target.unit}s`, total, (onWritten) =>
-        target.write(this.#due(lapsed), to, { existing, onWritten }),
-      );
+      const writeDue = (): Promise<readonly Rejected[]> =>
+        this.#step(`writing ${target.unit}s`, total, (onWritten) =>
+          target.write(this.#due(lapsed), to, { existing, onWritten }),
+        );
+      failed = await writeDue();
+      // Keys may have swapped their unique values since the backup, and then neither can be written first.
+      if (this.replaces && failed.length > 0 && failed.every(({ isNotUnique }) => isNotUnique === true)) {
+        await target.delete(this.#differing(to), to);
+        failed = await writeDue();
+      }
       if (lapsed.length > 0) await target.delete(only(lapsed), to);
     }
     if (failed.length === 0) await target.finish(this.original.settings, (line) => this.terminal.say(line));
@@ -190,6 +197,13 @@ export class Sync {
       advance(page.length);
       yield surplus;
     }
+  }
+
+  /** Compares the live keys with the backup again, and yields those that both have, but with different values. */
+  async *#differing(of: Described): AsyncGenerator<readonly Stored[]> {
+    this.#fingerprints.reset();
+    for await (const page of pagesOf(this.target.api, of, "quorum"))
+      yield page.filter((stored) => this.#fingerprints.compare(stored, stored.versions) === standings.different);
   }
 
   /**

@@ -19,9 +19,10 @@ export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonl
 
 /**
  * Matches every number in a JSON text that `String(Number(text))` would change, such as `1.50`. It also matches a few
- * harmless ones.
+ * harmless ones, and parts of strings that stand between JSON's punctuation as a number would.
  */
-const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
+const ODD_NUMBER =
+  /(?:^|[:,[])\s*(?=[-+.\deE]+\s*(?:[,\]}]|$))(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
 /**
  * A number that `JSON.parse` would change, such as `1.50`, matches one of these three simple patterns. V8 searches for
  * them several times as fast as for the exact pattern `ODD_NUMBER`, which so runs only if one of them matches.

@@ -112,9 +112,10 @@ export class Matches {
     return room() <= 0 || this.examined >= examinedMax || isLate || this.hasManyDoubts;
   }
 
-  /** As many items as probably have the wanted matches, by the share of matches so far. */
+  /** As many items as probably have the wanted matches, by the share of matches so far. A few more save a round trip. */
   #batchSize({ room, examinedMax }: Collector): number {
-    const needed = Math.ceil((room() * (this.examined + 1)) / (this.#matched + 1));
+    const spare = this.examined > this.#matched ? Math.sqrt(room()) : 0;
+    const needed = Math.ceil(((room() + spare) * (this.examined + 1)) / (this.#matched + 1));
     return Math.max(1, Math.min(needed, BATCH_MAX, examinedMax - this.examined));
   }
 

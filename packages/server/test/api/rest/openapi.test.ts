@@ -139,9 +139,9 @@ test("described parameters are accepted, and others are refused", async () => {
     const isBare =
       it.requestBody === undefined ||
       !(it.tags.includes("conflicts") || /\/(restore|previews|transactions|batch)$/.test(path));
-    // The fake node's buckets are not ordered, and it serves no ranges, indexes, watchers or subscriptions.
+    // The fake node's buckets are not ordered, and it serves no ranges, indexes, queries, watchers or subscriptions.
     const isServed = (name: string): boolean =>
-      !/\/(ranges|indexes|watch|subscriptions)\b/.test(path) && !["sort", "values", "sizes"].includes(name);
+      !/\/(ranges|indexes|queries|watch|subscriptions)\b/.test(path) && !["sort", "values", "sizes"].includes(name);
     for (const { name, schema } of (it.parameters ?? []).filter(
       (one) => one.in === "query" && isBare && isServed(one.name),
     )) {
