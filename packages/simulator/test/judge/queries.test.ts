@@ -5,7 +5,8 @@ import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { TAKEN } from "../../src/queries/accounts.js";
 import { runQueries } from "../../src/queries/run.js";
 
-it.each([1, 2])("seed %i repeats no value, leaves no lock, and counts once", async (seed) => {
+// In the second, the index is added while a write has the vote of only its proposer.
+it.each([4, 713_072])("seed %i repeats no value, leaves no lock, and counts once", async (seed) => {
   const { violations, sometimes } = await runQueries(seed, { primitives });
   expect(violations).toEqual([]);
   expect(sometimes[TAKEN]).toBeGreaterThan(0);

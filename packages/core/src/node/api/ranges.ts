@@ -105,6 +105,11 @@ export interface IndexQuery extends PageQuery, Bounds {
    * leaves them out. This suits background work that is repeated anyway.
    */
   readonly skipsUnreached?: boolean | undefined;
+  /**
+   * If set, every live owner must respond, and not only a quorum. This function then gets each item that only some of
+   * them have at its position, as after a write that has not reached the others.
+   */
+  readonly onDisputed?: ((id: Uint8Array) => void) | undefined;
 }
 
 /**

@@ -38,5 +38,5 @@ export function composeUniqueValues(
   const { environment, registers, configuredIndexes, buckets } = parts;
   const pages = { ...reading, indexes, configuredIndexes };
   registers.uniqueValues = new UniqueWrites(pages, new ValueLocks(environment, registers, intents));
-  return { pages, buckets, systemRegisters: registers.system };
+  return { pages, buckets, registers, systemRegisters: registers.system };
 }

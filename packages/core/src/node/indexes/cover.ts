@@ -18,7 +18,7 @@ import type { Peers } from "../rpc/peers.js";
 import { covers, type OwnIndexes } from "./own-indexes.js";
 
 export interface CoverParts extends PageReadParts {
-  readonly membership: Pick<Membership, "seemsAlive" | "memberTable">;
+  readonly membership: Pick<Membership, "seemsAlive" | "seemsOf" | "memberTable">;
   readonly peers: Peers;
   readonly own: OwnIndexes;
 }
@@ -63,10 +63,11 @@ export class Cover {
 
   /**
    * Sends the first requests. If all items of the query are in one partition, `only` names it, and only its owners are
-   * asked.
+   * asked. With `needsAllLive`, a quorum is not enough unless the other owners are down.
    */
-  start(only?: number): void {
-    const { environment, placements, deadlines } = this.parts;
+  start(only?: number, needsAllLive = false): void {
+    const { environment, placements, deadlines, membership } = this.parts;
+    const isLive = (name: string): boolean => name === environment.self || membership.seemsOf(name) !== "down";
     const { read } = this;
     const neededOf = new Map<Placement, number>();
     const chosen = new Set<string>();
@@ -76,9 +77,10 @@ export class Cover {
       if (!neededOf.has(placement)) {
         const needed = read.skips(placement) ? ok(0) : read.neededOf(placement);
         if (!needed.ok) return this.#end(needed);
-        neededOf.set(placement, needed.value);
+        const count = Math.max(needed.value, needsAllLive ? placement.reads.filter(isLive).length : 0);
+        neededOf.set(placement, count);
         const others = read.ranked(placement.reads).filter((owner) => !chosen.has(owner));
-        const lacking = needed.value - (placement.reads.length - others.length);
+        const lacking = count - (placement.reads.length - others.length);
         for (const owner of others.slice(0, Math.max(0, lacking))) chosen.add(owner);
       }
       this.#readers[partition] = placement.reads;

@@ -176,7 +176,7 @@ export class Indexes implements IndexReads {
   #round(read: PageRead, query: IndexQuery, source: Source<Candidate>, number: number): void {
     if (read.answerIfDone()) return;
     const { span } = read;
-    const { key, own, segment } = query;
+    const { key, own, segment, onDisputed } = query;
     // `limit` is how many possible matches each member is asked for. It doubles each time that the members are asked
     // again for the same page (`number` counts those times). That is only needed if some matches turned out to be stale
     // index entries, and there may be many more of those.
@@ -190,6 +190,8 @@ export class Indexes implements IndexReads {
       const answers = outcome.value;
       const { positions, cut } = this.#merge(span, [...answers.values()]);
       const candidates = positions.map((position) => ({ position, id: idAt(read, position), item: undefined }));
+      if (onDisputed !== undefined)
+        for (const candidate of candidates) if (this.#isDisputed(candidate, answers)) onDisputed(candidate.id);
       const membersThatNamed = (position: Uint8Array): string[] => namersOf(answers, position);
       const named = { candidates, cut: cut ?? (span.reverse ? span.from : span.to), membersThatNamed };
       read.take(named, this.#together(read, source, answers), next);
@@ -203,7 +205,15 @@ export class Indexes implements IndexReads {
     const waits = (): boolean => this.#definitionOf(query) !== undefined;
     new Cover(this.parts, read, askOf(query, span, limit), waits, take).start(
       key === undefined ? undefined : this.#keyOf(read, key).partition,
+      onDisputed !== undefined,
     );
+  }
+
+  #isDisputed({ id, position }: Candidate, answers: Answers): boolean {
+    const { placements } = this.parts;
+    const namers = namersOf(answers, position);
+    const { reads } = placements.of(placements.keyOf(id).partition);
+    return reads.some((owner) => answers.has(owner) && !namers.includes(owner));
   }
 
   /**

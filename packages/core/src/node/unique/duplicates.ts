@@ -6,8 +6,10 @@ import { equalBytes } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
 import { hashedName } from "../../base/hashed-name.js";
-import type { Task } from "../../base/task.js";
-import type { ItemNames } from "../api/ranges.js";
+import { all, waitFor, type Task } from "../../base/task.js";
+import { READ } from "../../consensus/functions.js";
+import type { IndexQuery, ItemNames } from "../api/ranges.js";
+import type { RegisterAccess } from "../consensus/api.js";
 import type { SystemRegisters } from "../consensus/system-registers.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import { indexPage, type IndexPagesParts, type TypedPage } from "./index-pages.js";
@@ -15,6 +17,7 @@ import { indexPage, type IndexPagesParts, type TypedPage } from "./index-pages.j
 export interface DuplicatesParts {
   readonly pages: IndexPagesParts;
   readonly buckets: Pick<Buckets, "stampOfIndex">;
+  readonly registers: Pick<RegisterAccess, "run">;
   readonly systemRegisters: SystemRegisters;
 }
 
@@ -30,6 +33,7 @@ interface Checked {
 export type Uniqueness = boolean | readonly ItemNames[];
 
 const PAGE_ITEMS = 500;
+const SETTLED_AT_ONCE = 16;
 
 export function* checkUniqueness(
   parts: DuplicatesParts,
@@ -56,8 +60,8 @@ export function* checkUniqueness(
     pair === undefined &&
     (reached === first || clock.monotonicMs() - beganMs < timeoutMs / 4)
   ) {
-    const page: Outcome<TypedPage> = yield* indexPage(
-      pages,
+    const page: Outcome<TypedPage> = yield* settledPage(
+      parts,
       { bucket, index, equal: [], limit: PAGE_ITEMS, cursor },
       deadlineAtMs,
     );
@@ -71,6 +75,24 @@ export function* checkUniqueness(
   }
   if (reached !== first) yield* systemRegisters.replace(key, kept.value, { stamp, cursor: reached }, deadlineAtMs);
   return ok(pair ?? reached === null);
+}
+
+/**
+ * A write from before the index may have the vote of only one owner. No read shows it, but a later proposer could still
+ * complete it, unchecked. An operation at the item's proposer decides its fate now.
+ */
+function* settledPage(
+  { pages, registers }: DuplicatesParts,
+  query: IndexQuery,
+  deadlineAtMs: number,
+): Task<Outcome<TypedPage>> {
+  const disputed: Uint8Array[] = [];
+  const page = yield* indexPage(pages, { ...query, onDisputed: (id) => void disputed.push(id) }, deadlineAtMs);
+  if (!page.ok || disputed.length === 0) return page;
+  const settle = (id: Uint8Array): Task<Outcome<unknown>> =>
+    waitFor("a proposer", (done) => registers.run(id, { function: READ, argument: undefined }, deadlineAtMs, done));
+  const failed = (yield* all(disputed.map(settle), SETTLED_AT_ONCE)).find((outcome) => !outcome.ok);
+  return failed ?? (yield* indexPage(pages, query, deadlineAtMs));
 }
 
 function pairAmong(

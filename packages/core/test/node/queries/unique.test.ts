@@ -1,9 +1,8 @@
 /** A unique index holds although the members hear of it at different times. */
 import { expect, test, vi } from "vitest";
-import { valueOf } from "../consensus/register-cluster.js";
 import { Desk } from "./desk.js";
 
-test("I2916: a proposer that has not heard of a unique index cannot repeat a value", () => {
+test("I2916: a proposer that has not heard of a unique index gets no votes, and the index finds its own", () => {
   const desk = new Desk("ordered-consistent");
   const { cluster } = desk;
   const second = { key: "second", sort: "s" };
@@ -25,9 +24,14 @@ test("I2916: a proposer that has not heard of a unique index cannot repeat a val
   expect(cluster.node(proposer).bucketConfig("b").indexes).toBeUndefined();
 
   const put = { id: desk.idOf(second), context: new Uint8Array(), contentType: "application/json", sloppy: false };
-  expect(cluster.put(proposer, "", '{"email":"x"}', put).ok).toBe(false);
+  expect(cluster.put(proposer, "", '{"email":"x"}', put)).toMatchObject({ failure: { effect: "unknown" } });
   for (const spy of spies) spy.mockRestore();
-  cluster.settle();
-  cluster.timeline.run(2_000);
-  expect(valueOf(desk.ask({ where: { email: "x" } }, { action: "count" })).summary["count"]).toBe("1");
+  cluster.timeline.run(600);
+
+  // The proposer's own vote is left. Any later operation on the item completes that write, so the index is not ready.
+  let [view] = desk.views(other);
+  for (; !view.ready && view.duplicates === undefined; [view] = desk.views(other)) cluster.timeline.run(50);
+  expect(view).toMatchObject({ ready: false, duplicates: [{ key: "first" }, { key: "second" }] });
+  desk.save(second, { email: "z" });
+  expect(desk.views(other)).toMatchObject([{ ready: true }]);
 });
