@@ -7,8 +7,9 @@ those that it has checked.
 import copy
 import uuid
 from abc import abstractmethod
+from collections import deque
 from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from ._arguments import Duration
@@ -25,6 +26,7 @@ type OnProgress = Callable[[BulkResult], Any]
 
 _LISTED_MAX = 256
 _FAILURES_MAX = 100
+_WRITES_AT_ONCE = 8
 # The errors that lie in one item. Any other would hit the next item too, and so ends the change.
 _OF_ITEM = ("bad-value", "unpatchable", "too-large", "not-unique", "siblings")
 
@@ -135,12 +137,13 @@ class Changeable[Found](Queryable[Found]):
             while True:
                 call = self._cluster.call(timeout, is_next_step=cursor is not None)
                 page = await query.ask(call, "", {"limit": _LISTED_MAX, "cursor": cursor})
+                lacking = []
                 for item in page["entries"]:
-                    with progress.item(_names_in(item)):
+                    with progress.item(names := _names_in(item)):
                         self._model.read(stored := self._stored_in(item))
                         if self._model.shown(stored) != stored:
-                            await self._complete(item, Patch(None, {}), timeout)
-                            progress.add({"matched": 1, "changed": 1})
+                            lacking.append(names)
+                await self._complete_all(lacking, progress, timeout)
                 progress.add({"examined": len(page["entries"])})
                 await self._report(on_progress, progress)
                 if (cursor := page["cursor"]) is None:
@@ -199,6 +202,40 @@ class Changeable[Found](Queryable[Found]):
                     await self._complete(item, patch, timeout)
                 listed.setdefault(dumps(self._body_of(steps.patch)), []).append(names)
         return listed
+
+    async def _complete_all(self, items: list[Json], progress: _Progress, timeout: Duration | None) -> None:
+        """Writes several items at once. Only the caller counts them, because the workers may be threads."""
+        io, waiting = self._cluster.io, deque(items)
+        outcomes: list[tuple[Json, Exception | None]] = []
+        ended = io.semaphore(0)
+
+        async def work() -> None:
+            # `popleft` raises an IndexError when the items have run out.
+            with suppress(IndexError):
+                while item := waiting.popleft():
+                    try:
+                        await self._complete(item, Patch(None, {}), timeout)
+                        outcomes.append((item, None))
+                    except Exception as error:
+                        outcomes.append((item, error))
+                        if not (isinstance(error, KvorumError) and error.code in _OF_ITEM):
+                            waiting.clear()
+            ended.release()
+
+        workers = min(len(items), _WRITES_AT_ONCE)
+        try:
+            for _ in range(workers):
+                io.start(work())
+            while workers > 0:
+                workers -= await ended.acquire(1)
+        finally:
+            waiting.clear()
+        written = sum(error is None for _, error in outcomes)
+        progress.add({"matched": written, "changed": written})
+        for item, error in outcomes:
+            with progress.item(item):
+                if error is not None:
+                    raise error
 
     async def _complete(self, item: Json, patch: Patch, timeout: Duration | None) -> None:
         space = copy.copy(self)
