@@ -118,6 +118,7 @@ export { Groups, type GroupJson } from "./queries/groups.js";
 export { conditionAt, conditionsOf, filterOf, type Filter } from "./queries/filter.js";
 export { matches as matchesFilter } from "./queries/match.js";
 export { EACH, namesOfPath, valueAtNames, valuesAt, type Names } from "./queries/paths.js";
+export { refuseMissedArrays } from "./queries/arrays.js";
 export { QueryProblem } from "./queries/problem.js";
 export { modelOf, withDefaults as withModelDefaults } from "./queries/model.js";
 export { identityOf as identityOfValue } from "./queries/values.js";

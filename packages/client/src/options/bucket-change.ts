@@ -77,7 +77,7 @@ function asJson(schema: unknown): unknown {
  * Converts a schema object, such as Zod's, to a JSON Schema, and returns a JSON Schema as it is. It asks for the
  * schema's input type, because that describes what is stored: a field with a default may be missing there.
  */
-function jsonSchemaOf(schema: JsonSchema | StandardJSONSchemaV1): unknown {
+export function jsonSchemaOf(schema: JsonSchema | StandardJSONSchemaV1): unknown {
   const standard = (schema as Partial<StandardJSONSchemaV1>)["~standard"];
   // A JSON Schema that Zod has generated has a hidden `~standard` property too. Recognize it by `$schema`, and use it
   // as it is, because the program may have edited it since.

@@ -16,17 +16,20 @@ import {
   namesOfPointer,
   pointerOf,
   QueryProblem,
+  refuseMissedArrays,
   valuesAt,
   withModelDefaults,
   type Filter,
   type Json,
   type JsonObject,
+  type JsonSchema,
   type Names,
 } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import { msOf } from "../base/durations.js";
 import { ValidationError } from "../base/errors.js";
 import { textOf } from "../base/primitives.js";
+import { jsonSchemaOf } from "../options/bucket-change.js";
 import { defaultsIn, withDefaults } from "../values/codecs/edits/defaults.js";
 import type { Filling } from "../values/codecs/edits/filling.js";
 import type { Part } from "../values/codecs/edits/rebuild.js";
@@ -51,6 +54,7 @@ const SAMPLES = 16;
 /** What each schema shows at the paths that queries have used, by their pointers. */
 const fillings = new WeakMap<Schema, Map<string, Filling>>();
 const FILLINGS_MAX = 1_000;
+const jsonSchemas = new WeakMap<object, JsonSchema | undefined>();
 
 export class Model {
   private constructor(
@@ -67,6 +71,7 @@ export class Model {
     const schema = codec.writes?.(JSON_TYPE) === true ? schemaOf(codec) : undefined;
     const uses = schema && (await usesOf(scope, query));
     if (schema === undefined || uses === undefined) return undefined;
+    checkArrays(uses.filter, schema);
     const paths = [...uses.tested, ...uses.ordering, ...uses.grouping];
     if (paths.length === 0) return undefined;
     const exact = aidsOf(aidsOf(codec).unchecked ?? codec).exact as ExactFormat;
@@ -128,6 +133,25 @@ export class Model {
           "run backfill() once, which stores defaults and migrations; a field that the schema computes cannot be queried",
       );
     }
+  }
+}
+
+/** TypeScript refuses a filter that takes an array for its element, but JavaScript does not. */
+function checkArrays(filter: Filter, { schema }: Schema): void {
+  if (!jsonSchemas.has(schema)) jsonSchemas.set(schema, describedBy(schema));
+  try {
+    refuseMissedArrays(filter, [], jsonSchemas.get(schema));
+  } catch (error) {
+    throw error instanceof QueryProblem ? new ValidationError("bad-parameter", error.message) : error;
+  }
+}
+
+function describedBy(schema: object): JsonSchema | undefined {
+  try {
+    return jsonSchemaOf(schema as JsonSchema) as JsonSchema;
+  } catch {
+    // Not every library can describe its schemas.
+    return undefined;
   }
 }
 

@@ -221,6 +221,14 @@ test.each([
   await expect(keysOf(kv.documents("refusals").find({ scan: true, ...query } as never))).rejects.toThrow(message);
 });
 
+test("a schema refuses a filter that takes an array for its element, also without types", async () => {
+  const tagged = kv.documents("tagged", { schema: z.object({ at: z.date(), tags: z.array(z.string()).optional() }) });
+  await tagged.put("a", { at: new Date(0), tags: ["vip"] });
+  await expect(tagged.count({ where: { tags: "vip" }, scan: true })).rejects.toThrow("$all");
+  await expect(tagged.deleteWhere({ where: { tags: { $ne: "vip" } }, scan: true })).rejects.toThrow("$all");
+  expect(await tagged.count({ where: { tags: ["vip"] }, scan: true })).toBe(1);
+});
+
 test("a filter compares dates as they are stored, large integers exactly, and takes users' text as text", async () => {
   const schema = z.object({ at: z.coerce.date(), id: z.bigint(), note: z.string() });
   const rows = kv.documents("exact", { schema, indexes: { byId: { paths: ["/id"] } } });

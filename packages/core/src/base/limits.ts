@@ -806,7 +806,7 @@ export const limits = /* @__PURE__ */ (() =>
     pagesWaitingMax: 64,
     /** A page of a range, scan or index query ends with the item that brings it to this size. */
     pageBytesMax: 4 * 1024 * 1024,
-    /** A page of a query ends after it has examined this many items, however few of them match. */
+    /** A page of a find or a bulk change ends after it has examined this many items, however few of them match. */
     examinedMax: 10_000,
     /** The most items that one step of a bulk change writes for a grant, and counts for against its user's limits. */
     grantStepItems: 16,

@@ -55,6 +55,8 @@ interface SchemaAids {
    */
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
+  /** The schema as the program has given it. */
+  readonly schema: object;
   /** Whether the program has given the option `migrate`. */
   readonly migrates: boolean;
   /** Returns the stored value after `migrate`, and with all defaults that can be stored: `bytes` itself if it has them. */

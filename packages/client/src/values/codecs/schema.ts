@@ -63,7 +63,7 @@ class CheckedFormat<T> {
 
   constructor(
     private readonly inner: Codec<unknown>,
-    private readonly schema: StandardSchemaV1<unknown, T>,
+    readonly schema: StandardSchemaV1<unknown, T>,
     private readonly options: Options,
   ) {
     this.#exact = aidsOf(inner).exact as ExactFormat;
