@@ -19,14 +19,19 @@ import { LAST_RELEASE } from "./releases.js";
  * Those of earlier releases have no effect, and can go.
  */
 const CORRECTED: readonly { release: string; command: string; difference: string; reason: string }[] = [
-  "lines/0/json/conflicts",
-  "lines/0/json/total",
-].map((difference) => ({
-  release: "0.7.0",
-  command: "/v1/conflicts?state=open&order=newest",
-  difference,
-  reason: "An earlier page has read carts/alice as a document, which now writes its clean merge back.",
-}));
+  ...["lines/0/json/conflicts", "lines/0/json/total"].map((difference) => ({
+    release: "0.7.0",
+    command: "/v1/conflicts?state=open&order=newest",
+    difference,
+    reason: "An earlier page has read carts/alice as a document, which now writes its clean merge back.",
+  })),
+  {
+    release: "0.7.0",
+    command: "program docs-guide-schemas-md-1",
+    difference: 'lines/3: "1" became "2"',
+    reason: "A count through a schema left out a document that has the value only as its default.",
+  },
+];
 
 /** Upgrade steps, as edits of the commands and programs that need them. Both builds run the edited ones. */
 const STEPS: readonly { release: string; from: string; to: string; reason: string }[] = [];

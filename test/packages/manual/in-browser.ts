@@ -14,7 +14,7 @@ import type { Project } from "./project.js";
 
 /** Those that the compiler's `lib` or Node's types allow, or soon will, and that the oldest supported browsers lack. */
 const NEWER_APIS =
-  /AbortSignal\.any|URL\.(canParse|parse)\b|withResolvers|\.groupBy|fromAsync|[sot]WellFormed|new (Async)?DisposableStack/g;
+  /AbortSignal\.any|URL\.(canParse|parse)\b|withResolvers|(Object|Map)\.groupBy|fromAsync|[sot]WellFormed|new (Async)?DisposableStack/g;
 
 /** These guides as one page, because the examples of the last two continue the program of browsers.md. */
 export function readBrowserGuides(): Page {

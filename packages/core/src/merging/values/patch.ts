@@ -265,7 +265,7 @@ function renamed(
   const there = fieldAt(to) ?? null;
   if (there !== null && moved !== null && !sameJson(there, moved))
     throw new Refusal(
-      `"rename" at ${JSON.stringify(path)} is not possible: ${JSON.stringify(pointerOf(to))} has another value already; remove one of the two`,
+      `"rename" at ${JSON.stringify(path)} is not possible: ${JSON.stringify(pointerOf(to))} has another value already; delete one of the two fields first`,
     );
   if (to.length + depthOf(moved) > sharedLimits.jsonDepthMax)
     throw new Refusal(`"rename" would nest the value more than ${sharedLimits.jsonDepthMax} levels deep`);

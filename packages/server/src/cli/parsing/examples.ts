@@ -41,9 +41,9 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   conflicts: ["kvorum conflicts carts"],
   entries: ["kvorum entries carts --prefix al"],
   range: ["kvorum range orders ada --reverse --limit 10", "kvorum range orders ada --prefix 2026-12"],
-  count: [`kvorum count tickets --where '{"status":{"$ne":"closed"}}' --group-by owner --sum minutes`],
+  count: [`kvorum count tickets --where '{"open":true}' --group-by owner --sum minutes`],
   find: [
-    `kvorum find tickets --where '{"status":"open"}' --order-by=-created --limit 20`,
+    `kvorum find tickets --where '{"status":"open"}' --order-by=-created`,
     "kvorum find tickets --search 'print jam' --fields subject",
     "kvorum find todos byTag --equal home --limit 20",
     "kvorum find todos byDue --key ada --equal false --end 2027-02",
@@ -57,7 +57,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum bucket sessions --conflicts lww --ttl 1h",
     "kvorum bucket shop --merge /stock=sum --merge /lines=by:sku",
     "kvorum bucket todos --index 'byTag=/tags/*,/due'",
-    `kvorum bucket users --index 'byEmail={"paths":["/email"],"unique":true}' --wait`,
+    `kvorum bucket users --index 'byEmail={"paths":["/email"],"unique":true}'`,
   ],
   resolve: [
     "kvorum resolve                      # step through all conflicts",
