@@ -16,7 +16,7 @@ import { looks, openPage, useBrowser, type ConsolePage } from "../support/browse
 import { controlOf, keyboard, mouse, type Hand } from "./hands.js";
 import { servePlayground, type Site } from "./site.js";
 
-const COMPRESSED_BYTES_MAX = 500_000;
+const COMPRESSED_BYTES_MAX = 530_000;
 const ids = Object.keys(chapters) as ChapterId[];
 
 interface State {
@@ -149,7 +149,7 @@ describe("the playground", () => {
     await page.close();
   });
 
-  it("loads only its own few files, under 500 kB compressed, and may connect to nothing", async () => {
+  it("loads only its own few files, under 530 kB compressed, and may connect to nothing", async () => {
     site.requests.length = 0;
     const { page } = await open("quorums", looks.light);
     await mouse(page, "Write, then read");

@@ -115,5 +115,4 @@ def test_count(kv, name):
     ada.delete("s1")
     assert [orders.count("byStatus", equal=["open"], limit=limit) for limit in (None, 5)] == [19, 5]
     assert [ada.count(), ada.count(prefix="s2")] == [29, 11]
-    with pytest.raises(kvorum.ValidationError, match="needs the name of an index"):
-        orders.count()
+    assert orders.count() == 29

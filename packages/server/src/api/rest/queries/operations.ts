@@ -1,6 +1,6 @@
 /** The operations that select items by their values. */
 import * as parameters from "../openapi/parameters.js";
-import { json, jsonContent, oneOf, problems, read } from "../openapi/responses.js";
+import { json, jsonContent, problems, read, referenceTo } from "../openapi/responses.js";
 import type { HttpOperation } from "../operation.js";
 import { handlerOf, queried } from "./handlers.js";
 
@@ -56,7 +56,8 @@ export const queryOperations: readonly HttpOperation[] = [
     responses: {
       "200": {
         description: "A page, which may be empty although more follow; the last page has no cursor",
-        content: oneOf("EntryPage", "FieldsPage"),
+        // An empty page fits both schemas.
+        content: { "application/json": { schema: { anyOf: [referenceTo("EntryPage"), referenceTo("FieldsPage")] } } },
       },
       ...problems(...failures),
     },
