@@ -40,8 +40,10 @@ function decodeOrRefuse(number: number, bytes: Uint8Array): Message | undefined 
   }
 }
 
-/** A greeting may end before its last fields, and is whole without them. */
+/** A greeting may end before its last fields, and a proposal before its guards. They are whole without them. */
 function withoutLastFields(message: Message): Message[] {
+  if (message.kind === "accepts")
+    return [{ ...message, states: message.states.map((state) => ({ ...state, guard: undefined })) }];
   if (message.kind !== "hello") return [];
   return [{ credential: undefined, challenge: undefined }, { challenge: undefined }].map((less) => ({
     ...message,
