@@ -4,8 +4,8 @@ import { ValidationError } from "../base/errors.js";
 import { hasFields, isInstance, isObject } from "../values/codecs/edits/trees.js";
 
 /**
- * Converts a part of a query, whose place in it is `at`. Whatever `JSON.stringify` would drop or distort is refused,
- * because the filter would then select other documents than the program has meant.
+ * Converts a part of a query, whose place in it is `at`. It refuses a value that `JSON.stringify` would drop or
+ * distort, because the filter would then select other documents than the program has meant.
  * @throws ValidationError
  */
 export function jsonOf(value: unknown, at: string, depth = 0): Json {

@@ -3,7 +3,7 @@
  * responds with those values and a *ticket*. The write's coordinator locks the values, checks that no other item has
  * them, and sends the write again with the ticket, as its *permit*.
  *
- * A ticket is good for one operation in one term. So whoever finds an abandoned lock can make its ticket worthless, by
+ * A ticket is good for one operation in one term. So a node that finds an abandoned lock can use its ticket up, by
  * presenting it with a read (I2911).
  */
 import { equalBytes, type TextCodec } from "../base/bytes.js";

@@ -11,7 +11,7 @@ const got: Field<Got> = { write: writeGot, read: readGot };
 export const quorum: Field<QuorumArg | undefined> = { write: writeQuorum, read: readQuorum };
 
 export const queryMessages = declared({
-  /** A `limit` of 0 and an empty `cursor` mean that there is none. */
+  /** A `limit` of 0 means that the caller gave no limit, and an empty `cursor` asks for the first page. */
   "client-query": clientRequest({
     number: 155,
     size: "list",

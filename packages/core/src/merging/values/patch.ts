@@ -235,7 +235,7 @@ function refuseChains(paths: readonly string[]): void {
     );
 }
 
-/** Whether the operation puts a value in place, whatever was there. The others change a number or a set. */
+/** Whether the operation assigns a value without regard to the old one. The others change a number or a set. */
 export function isAssigning({ verb }: Pick<Operation, "verb">): boolean {
   return verb === "set" || verb === "rename";
 }

@@ -1,7 +1,7 @@
 /**
  * A *run* is one bulk change, with all its steps and repeats. The idempotency key of each item's write is derived from
- * the run's name. Replicas remember those keys for only ten minutes, so a run also knows when it began: an item that
- * nobody has written since then cannot have been changed by it (I2915).
+ * the run's name. Replicas remember those keys for only ten minutes, so a run also knows when it began: the run
+ * cannot have changed an item whose last write is older than that (I2915).
  */
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";

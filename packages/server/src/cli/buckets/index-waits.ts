@@ -31,7 +31,7 @@ export async function untilReady(cli: Cli, api: KvorumApi, bucket: string): Prom
 
 /**
  * Repeats a request that is refused as `overloaded`, which is the response while the index is being built. It gives up
- * after `timeout`, or after `BUILD_WAIT_MS` if there is none.
+ * after `timeout`, or after `BUILD_WAIT_MS` if the user gave no timeout.
  */
 export async function whenBuilt<T>(
   cli: Cli,
