@@ -87,3 +87,24 @@ test("a user's client has its own failures, closes alone, and closes with the fa
   await expect(bob.documents("notes").get("bob")).rejects.toMatchObject({ code: "closed" });
   await expect(as("bob")).rejects.toMatchObject({ code: "closed" });
 });
+
+test("a live query under a grant follows the matches within its prefix", async () => {
+  const fake = await openFake({ timeout: 60_000 });
+  const model = { indexes: { byStatus: { paths: ["/status"] } } };
+  await fake.documents("granted", model).put("zeta/1", { status: "open" });
+  const allow = [{ bucket: "granted", prefix: "acme/", rights: ["read", "list", "write"] }];
+  const page = await fake.connect({
+    token: await signGrant(fake.grantKey, { user: "ada", ttl: "1h", allow }),
+    timeout: 60_000,
+  });
+  const tickets = page.documents("granted", model);
+  const prefix = "acme/";
+  const counts: unknown[] = [];
+  for await (const { value } of tickets.live(() => tickets.count({ prefix, where: { status: "open" } }), { prefix })) {
+    if (counts.push(value) === 2) break;
+    await tickets.put("acme/1", { status: "open" });
+  }
+  expect(counts).toEqual([0, 1]);
+  await page.close();
+  await fake.close();
+});

@@ -1,7 +1,6 @@
 /** Queries, bulk changes and unique values through the client, as a help desk uses them. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { signGrant } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 
 let kv: Awaited<ReturnType<typeof openFake>>;
@@ -249,25 +248,6 @@ test("a live query follows its matches", async () => {
     await tickets.put("a", { status: "open" });
   }
   expect(counts).toEqual([0, 1]);
-});
-
-test("a live query under a grant follows the matches within its prefix", async () => {
-  const model = { indexes: { byStatus: { paths: ["/status"] } } };
-  await kv.documents("granted", model).put("zeta/1", { status: "open" });
-  const allow = [{ bucket: "granted", prefix: "acme/", rights: ["read", "list", "write"] }];
-  const page = await kv.connect({
-    token: await signGrant(kv.grantKey, { user: "ada", ttl: "1h", allow }),
-    timeout: 60_000,
-  });
-  const tickets = page.documents("granted", model);
-  const prefix = "acme/";
-  const counts: unknown[] = [];
-  for await (const { value } of tickets.live(() => tickets.count({ prefix, where: { status: "open" } }), { prefix })) {
-    if (counts.push(value) === 2) break;
-    await tickets.put("acme/1", { status: "open" });
-  }
-  expect(counts).toEqual([0, 1]);
-  await page.close();
 });
 
 test("a bucket has up to 32 indexes", async () => {
