@@ -7,8 +7,11 @@
 import { describe, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePort, type KvorumNode } from "./support/node.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const cluster = useCluster();
 

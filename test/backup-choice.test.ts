@@ -11,8 +11,11 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { isLong } from "../packages/core/test/counts.js";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n2", "n3", "n4");
 
 const cluster = useCluster({ count: 4, flags: ["--partitions", "64"] });
 const KEYS = 60;

@@ -90,7 +90,7 @@ const backUp = (url: string) => run("backup", "--url", url, "--to", place(), "--
 /** Replaces the cluster with the backup that a restore chooses, and adds the accounts up before `last` is started. */
 async function expectRestored(backup: string, last?: string): Promise<void> {
   const { folder, nodes } = cluster();
-  await Promise.all(nodes.map((node) => node.kill()));
+  await Promise.all(nodes.map((node) => node.discard()));
   const made = await run("restore", "--from", place(), "--data", join(folder, backup));
   expect(made).toMatchObject({ code: 0, backup, paused: true });
   expect(made).toHaveProperty("members.length", nodes.length);

@@ -8,8 +8,11 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { LAST_RELEASE, useRelease } from "./upgrade/releases.js";
+
+useProcesses("n2", "n3");
 
 const { program: OLD } = useRelease(LAST_RELEASE);
 const cluster = useCluster({ program: OLD });

@@ -11,9 +11,12 @@ import { describe, expect, it } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import { cutProxy } from "./support/cut-proxy.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const cluster = useCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
 /** The subfolder of a node's data folder that holds the snapshot while the node sends it. */

@@ -4,7 +4,10 @@ import { connect, signGrant, text } from "@kvorum/client";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
+
+useProcesses("n1", "n2");
 
 const DEFAULTS = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings", consistency: "available" };
 const JSON_TYPE = { "content-type": "application/json" };

@@ -4,8 +4,11 @@ import { afterAll, beforeEach, describe, expect, test } from "vitest";
 import { Clocks } from "./support/clocks.js";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { ENVELOPE, kv, type Headers, type Http, type Problem, type Reply } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n2");
 
 const HOUR = 3_600_000;
 const YEAR = 365 * 24 * HOUR;

@@ -107,7 +107,7 @@ async function loseAndRestore(
   ...flags: readonly string[]
 ): Promise<void> {
   const { nodes } = cluster();
-  await Promise.all(nodes.map((node) => node.kill()));
+  await Promise.all(nodes.map((node) => node.discard()));
   for (const { options } of nodes) await rm(options.data, { recursive: true });
   const data = join(cluster().folder, folder);
   const restore = ["restore", "--from", PLACE, "--key", keyFile, ...flags];

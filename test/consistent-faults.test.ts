@@ -8,8 +8,11 @@ import { Cluster } from "./support/cluster.js";
 import { jsonOf, kv, type Problem } from "./support/http.js";
 import { HttpCallers } from "./support/http-callers.js";
 import { Net } from "./support/netns.js";
+import { useProcesses } from "./support/node-host.js";
 import { splitAndKills, underFaults } from "./support/under-faults.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const CLAIMANTS = 1_000;
 const NAMES = count(1, 30);

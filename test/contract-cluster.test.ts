@@ -4,7 +4,10 @@ import { describe, expect, it } from "vitest";
 import { Cluster, useContractCluster, type ClusterView } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { until } from "./support/until.js";
+
+useProcesses("n2", "n3");
 
 // Nothing repairs replicas in the background, so a repair by `explain` itself would be seen.
 const cluster = useContractCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });

@@ -9,8 +9,11 @@ import { count } from "../packages/core/test/counts.js";
 import { Cluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
 import { Net } from "./support/netns.js";
+import { useProcesses } from "./support/node-host.js";
 import { splitAndKills, underFaults } from "./support/under-faults.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const INCREMENTS = count(600, 10_000);
 const CLIENTS = 32;

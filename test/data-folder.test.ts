@@ -9,10 +9,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Cluster, useCluster, type ClusterView } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum, type Ended } from "./support/program.js";
 import { until } from "./support/until.js";
 import { tagOf, valueOf } from "./support/values.js";
+
+useProcesses("n1", "n2");
 
 const cluster = useCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
 

@@ -5,9 +5,12 @@ import { connect, json, type Kvorum } from "@kvorum/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum, spawnKvorum } from "./support/program.js";
 import { configure, entriesOf, JSON_TYPE, run, set } from "./support/restoring.js";
 import { until } from "./support/until.js";
+
+useProcesses("n4");
 
 const cluster = useCluster({ count: 4 });
 const http = () => cluster().node(0).http;

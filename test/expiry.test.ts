@@ -3,8 +3,11 @@
 import { expect, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { ENVELOPE, kv, type Reply } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n3");
 
 const cluster = useCluster({
   flags: ["--reap-interval", "200ms", "--message-life", "300ms", "--anti-entropy-interval", "1s"],

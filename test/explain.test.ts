@@ -7,10 +7,13 @@ import { connect, text, type Kvorum, type Trace } from "@kvorum/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Reply } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { ownersOf } from "./support/owners.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const KEY = "k";
 const PAUSE_MS = 300;

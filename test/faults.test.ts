@@ -10,9 +10,12 @@ import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, useCluster } from "./support/cluster.js";
 import { Http, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 /** More than a start makes, and fewer than a node makes before it starts its thread for commits. */
 const FLUSHES_OF_A_START = 30;

@@ -10,8 +10,11 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const DELAY_MS = 400;
 /** The limit for the fastest of several answers, since the machine may be busy; far below the delay. */

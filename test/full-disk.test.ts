@@ -8,9 +8,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { count, isLong } from "../packages/core/test/counts.js";
 import { Cluster, type ClusterOptions } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { onSmallDisk, type SmallDisk } from "./support/small-disk.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const MEGABYTES = count(8, 64);
 const WRITERS = 16;

@@ -8,9 +8,12 @@ import { Cluster } from "./support/cluster.js";
 import { createTable, dynamo, times } from "./support/floods.js";
 import { kv } from "./support/http.js";
 import { LIMIT_MIB } from "./support/memory.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { bin } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const REPLACE = { "kvorum-context": "current" };
 const FULL = "memory is full, so it takes no new keys";

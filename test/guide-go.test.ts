@@ -8,8 +8,11 @@ import { beforeAll, expect, it } from "vitest";
 import { blockOf } from "./packages/manual/pages.js";
 import { useCluster } from "./support/cluster.js";
 import { GO_ENVIRONMENT } from "./support/guide.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { ownersOf } from "./support/owners.js";
+
+useProcesses();
 
 const run = promisify(execFile);
 const cluster = useCluster({ count: 3 });

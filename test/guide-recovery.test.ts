@@ -4,7 +4,10 @@ import { readFile } from "node:fs/promises";
 import { it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { expectAsPromised, follow } from "./support/guide.js";
+import { useProcesses } from "./support/node-host.js";
 import { takeSnapshot } from "./support/snapshot.js";
+
+useProcesses();
 
 const cluster = useCluster();
 

@@ -5,10 +5,13 @@ import { once } from "node:events";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { contextOf, jsonOf, kv, type Headers, type Reply } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { ownersOf } from "./support/owners.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const cluster = useCluster({ count: 3 });
 const at = (key: string): string => `${kv("shop", key)}?siblings=document`;

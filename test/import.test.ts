@@ -15,8 +15,11 @@ import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { inTurns } from "./support/in-turns.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorumAsProcess as kvorum } from "./support/program.js";
+
+useProcesses("n3");
 
 const nodeModules = fileURLToPath(new URL("../node_modules", import.meta.url));
 const VALUE_BYTES_MAX = 1024 * 1024;

@@ -10,10 +10,13 @@ import { useCluster, type Cluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { kv } from "./support/http.js";
 import { inTurns } from "./support/in-turns.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { History } from "./support/operations.js";
 import { read, Traffic } from "./support/traffic.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 /** With fewer acknowledged writes before a kill the run proves nothing. */
 const ACKNOWLEDGED_MIN = count(80, 200);

@@ -12,9 +12,12 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n2");
 
 const path = (name: string): string => fileURLToPath(new URL(`../${name}`, import.meta.url));
 const cluster = useCluster({ count: 4, prefix: "kv-", flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });

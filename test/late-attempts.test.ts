@@ -7,8 +7,11 @@ import * as today from "@kvorum/client";
 import { expect, it, onTestFinished } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { until } from "./support/until.js";
 import { LAST_RELEASE, useRelease } from "./upgrade/releases.js";
+
+useProcesses();
 
 const JSON_TYPE = { "content-type": "application/json" };
 /** Well above what counts as a pause. The calls during it usually take longer anyway. */

@@ -3,7 +3,10 @@
 import { expect, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { contextOf, jsonOf, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
+
+useProcesses();
 
 const ADDS = 400;
 const INCREMENTS = 300;

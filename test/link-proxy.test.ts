@@ -6,8 +6,11 @@ import { expect, test } from "vitest";
 import { useCluster, type Cluster } from "./support/cluster.js";
 import { contextOf, jsonOf, kv } from "./support/http.js";
 import { runNginx } from "./support/nginx.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePort } from "./support/node.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const flags = ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`];
 const clusters = ["hq", "shop"].map((prefix) => useCluster({ prefix, flags, isSecure: true }));

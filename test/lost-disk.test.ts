@@ -5,7 +5,10 @@ import { connect } from "@kvorum/client";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { until } from "./support/until.js";
+
+useProcesses("n1", "n2");
 
 const cluster = useCluster();
 

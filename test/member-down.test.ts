@@ -4,8 +4,11 @@ import { expect, test } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { inTurns } from "./support/in-turns.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { until } from "./support/until.js";
+
+useProcesses("n5");
 
 const PARTITIONS = 64;
 const REPLICAS = 3;

@@ -7,8 +7,11 @@ import { useCluster } from "./support/cluster.js";
 import { createTable, dynamo, fill, floods, itemOf } from "./support/floods.js";
 import { Http, kv, type Reply } from "./support/http.js";
 import { LIMIT_MIB, peakMiB, residentMiB, smallMachine } from "./support/memory.js";
+import { useProcesses } from "./support/node-host.js";
 import { bin, kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const SHORT = "close to its memory limit";
 const options = { count: 1, program: bin, hasDynamodb: true, env: smallMachine };

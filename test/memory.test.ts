@@ -6,8 +6,11 @@ import { useCluster } from "./support/cluster.js";
 import { deaf, times } from "./support/floods.js";
 import { kv } from "./support/http.js";
 import { LIMIT_MIB, peakMiB, smallMachine } from "./support/memory.js";
+import { useProcesses } from "./support/node-host.js";
 import { bin } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const VALUE = new Uint8Array(1024 * 1024);
 const cluster = useCluster({ count: 1, program: bin, env: smallMachine });

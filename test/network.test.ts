@@ -8,11 +8,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { Cluster, type ClusterView } from "./support/cluster.js";
 import { Net } from "./support/netns.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { History } from "./support/operations.js";
 import { hintsDrained, judgeOwners, ownersOf } from "./support/owners.js";
 import { Traffic } from "./support/traffic.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const NAMES = ["n1", "n2", "n3", "n4", "n5"];
 const FLAGS = ["--no-read-repair", "--no-anti-entropy", "--handoff-interval", "300ms"];

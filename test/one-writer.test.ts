@@ -8,8 +8,11 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
+
+useProcesses("n1");
 
 /** Runs a command as a container does: in its own process namespace, with process ids that start at 1. */
 const CONTAINER = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"];

@@ -9,9 +9,12 @@ import { dashboardOf, metricsOf, MISNAMED } from "../deploy/monitoring/dashboard
 import { checker } from "./support/checker.js";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n3");
 
 const cluster = useCluster({ flags: ["--log-format", "json", "--log-level", "debug", "--handoff-interval", "200ms"] });
 const fileOf = (name: string): string => readFileSync(new URL(`../deploy/monitoring/${name}`, import.meta.url), "utf8");

@@ -5,8 +5,11 @@ import { chmodSync, chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, r
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
+import { useProcesses } from "./support/node-host.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
+
+useProcesses();
 
 const SERVICE = 54_321;
 /** Root without its capabilities is refused like any user, and can still read the checkout. */

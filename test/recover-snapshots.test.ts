@@ -3,10 +3,13 @@
 import { describe, expect, it } from "vitest";
 import { useCluster, type Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { takeSnapshot } from "./support/snapshot.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
 const buckets = ["carts", "seats"];

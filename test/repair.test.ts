@@ -10,9 +10,12 @@ import { expect, test } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 import { tagOf, valueOf } from "./support/values.js";
+
+useProcesses("n3");
 
 const run = promisify(execFile);
 const program = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));

@@ -46,7 +46,7 @@ describe("into a cluster with TLS and tokens", () => {
       await run(["backup", "--url", http.url, "--token", `${http.token}`, "--to", place, "--encrypt-to", recipient]),
     );
     const calls: string[] = [];
-    await Promise.all(lost.nodes.map((node) => node.kill()));
+    await Promise.all(lost.nodes.map((node) => node.discard()));
     for (const node of lost.nodes) {
       // Members of other tests may call this port too, but a greeting names its member.
       const server = createServer((socket) => {
@@ -156,6 +156,6 @@ it("the guide's two recipes work", async () => {
     return `127.0.0.1:${port.endsWith("0") ? httpPort : peerPort}`;
   };
   expectAsPromised(await follow(undo, address));
-  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  await Promise.all(cluster.nodes.map((node) => node.discard()));
   expectAsPromised(await follow(lost, address));
 });

@@ -9,10 +9,13 @@ import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Http } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum, restoreInProcess, spawnKvorum } from "./support/program.js";
 import { configure, contentOf, dynamodb, entriesOf, expectDone, JSON_TYPE, run, set } from "./support/restoring.js";
 import type { Answer } from "./support/restoring.js";
 import { until } from "./support/until.js";
+
+useProcesses("n3");
 
 const cluster = useCluster({ hasDynamodb: true });
 const http = (): Http => cluster().node(0).http;

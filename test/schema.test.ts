@@ -6,10 +6,13 @@ import { connect } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { JSON_TYPE } from "./support/restoring.js";
 import { until } from "./support/until.js";
 import { useRelease } from "./upgrade/releases.js";
+
+useProcesses();
 
 const cluster = useCluster({ count: 4 });
 const site = useCluster({ count: 1, flags: ["--replicas", "1"] });

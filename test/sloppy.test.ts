@@ -8,10 +8,13 @@ import { describe, expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { expectProblem } from "./support/expect-problem.js";
 import { kv, type Problem } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import type { KvorumNode } from "./support/node.js";
 import { hintsAt, hintsDrained, ownersOf } from "./support/owners.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 interface Explanation {
   readonly agree: boolean;

@@ -4,10 +4,13 @@ import { rm } from "node:fs/promises";
 import { describe, expect, it } from "vitest";
 import { useCluster, type Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { takeSnapshot } from "./support/snapshot.js";
 import { until } from "./support/until.js";
+
+useProcesses("n3");
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `k${i}`);
 

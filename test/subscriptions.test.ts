@@ -6,9 +6,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { openConsole, useBrowser } from "./support/browser.js";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv as target } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
 import { JSON_TYPE } from "./support/restoring.js";
 import { until } from "./support/until.js";
+
+useProcesses();
 
 const cluster = useCluster({ count: 4 });
 const guarded = useCluster({ count: 1, flags: ["--replicas", "1", "--auth"] });

@@ -6,7 +6,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { count } from "../packages/core/test/counts.js";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import { inTurns } from "./support/in-turns.js";
+import { useProcesses } from "./support/node-host.js";
 import { until } from "./support/until.js";
+
+useProcesses("n3");
 
 const MEMBERS = count(6, 30);
 const JOINING_AT_ONCE = count(3, 9);

@@ -4,7 +4,10 @@ import { connect } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { kvorum } from "./support/program.js";
+
+useProcesses();
 
 const cluster = useCluster();
 

@@ -5,7 +5,10 @@ import { connect, text } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
 import { it } from "vitest";
 import { count } from "../packages/core/test/counts.js";
+import { useProcesses } from "./support/node-host.js";
 import { seedsOf } from "./support/seeds.js";
+
+useProcesses();
 
 it("a watcher resumes on another member, without a reset, whichever member dies", async () => {
   await using cluster = await startCluster(3);

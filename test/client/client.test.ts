@@ -16,8 +16,11 @@ import {
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { Http, kv as path } from "../support/http.js";
+import { useProcesses } from "../support/node-host.js";
 import { isOverUrl, seedOf, seedsOf } from "../support/seeds.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 interface Cart {
   readonly items: readonly string[];

@@ -7,10 +7,13 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { count, isLong } from "../../packages/core/test/counts.js";
 import { Cluster } from "../support/cluster.js";
 import { Net } from "../support/netns.js";
+import { useProcesses } from "../support/node-host.js";
 import type { KvorumNode } from "../support/node.js";
 import { hintsDrained, ownersOf } from "../support/owners.js";
 import { seedsOf } from "../support/seeds.js";
 import { underFaults, type Fault } from "../support/under-faults.js";
+
+useProcesses();
 
 const PROCESSES = 8;
 const UPDATES = count(120, 1_000);

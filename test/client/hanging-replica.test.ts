@@ -3,8 +3,11 @@
 import { connect } from "@kvorum/client";
 import { expect, it } from "vitest";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import type { KvorumNode } from "../support/node.js";
 import { ownersOf } from "../support/owners.js";
+
+useProcesses();
 
 const cluster = useCluster({ count: 3 });
 

@@ -9,8 +9,11 @@ import { connect, json, resolvers } from "@kvorum/client";
 import { startCluster } from "kvorum/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
+import { useProcesses } from "../support/node-host.js";
 import { seedsOf } from "../support/seeds.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 const PROCESSES = 5;
 const UPDATES_EACH = 10;

@@ -16,7 +16,10 @@ import { runNginx } from "../support/nginx.js";
 import { freePort } from "../support/node.js";
 import { kvorum } from "../support/program.js";
 import { SlowLine } from "../../bench/src/slow-line.js";
+import { useProcesses } from "../support/node-host.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 const BUCKETS = ["counts", "seats", "files", "_locks"];
 const ONE_MORE = { increment: { "/n": 1 } };

@@ -4,8 +4,11 @@ import { connect, json, resolvers } from "@kvorum/client";
 import { beforeAll, expect, test } from "vitest";
 import { openConsole, useBrowser, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 const [hq, shop] = [0, 1].map(() => {
   const cluster = useCluster({ count: 1, flags: ["--replicas", "1"] });

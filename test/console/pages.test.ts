@@ -6,6 +6,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { looks, openConsole, useBrowser, type ConsolePage, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import { kvorum } from "../support/program.js";
 import { DEADLINE_MS } from "../support/until.js";
 import { testDataPage } from "./data-page.js";
@@ -13,6 +14,8 @@ import { testEditing } from "./editing.js";
 import { fillSample } from "./sample.js";
 import { scenes } from "./scenes.js";
 import { testTablePages } from "./table-pages.js";
+
+useProcesses("n1", "n4");
 
 /** Every request is slow, so that there are traces to show. */
 const cluster = useCluster({ count: 4, hasDynamodb: true, flags: ["--slow-request", "1ms"], hasAllPartitions: true });

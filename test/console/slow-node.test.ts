@@ -8,9 +8,12 @@ import type { ClusterView } from "@kvorum/core";
 import { onTestFinished, test } from "vitest";
 import { openConsole, useBrowser, type Look } from "../support/browser.js";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import type { KvorumNode } from "../support/node.js";
 import { kvorum } from "../support/program.js";
 import { DEADLINE_MS, until } from "../support/until.js";
+
+useProcesses("n3");
 
 // With shorter intervals, the pauses would make the node suspect.
 const cluster = useCluster({ flags: ["--gossip-interval", "1s"] });

@@ -3,8 +3,11 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 const cluster = useCluster({ count: 2, hasDynamodb: true });
 

@@ -6,7 +6,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
 import { useCluster } from "../support/cluster.js";
 import { lossyBalancer } from "../support/lossy-balancer.js";
+import { useProcesses } from "../support/node-host.js";
 import { until } from "../support/until.js";
+
+useProcesses();
 
 process.env["AWS_EC2_METADATA_DISABLED"] = "true";
 const credentials = { accessKeyId: "dummy", secretAccessKey: "dummy" };

@@ -3,8 +3,11 @@
 import { expect, it, onTestFinished } from "vitest";
 import { isLong } from "../../packages/core/test/counts.js";
 import { useCluster } from "../support/cluster.js";
+import { useProcesses } from "../support/node-host.js";
 import type { KvorumNode } from "../support/node.js";
 import { writers, type Language, type Writer } from "./writers.js";
+
+useProcesses();
 
 const cluster = useCluster();
 

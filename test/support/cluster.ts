@@ -180,7 +180,7 @@ export class Cluster {
   }
 
   async destroy(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.kill()));
+    await Promise.all(this.nodes.map((node) => node.discard()));
     await rm(this.folder, { recursive: true, force: true });
   }
 }

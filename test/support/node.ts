@@ -1,10 +1,11 @@
 /// <reference types="node" />
-/** One real node: a process of `kvorum start` that can be stopped, killed and restarted on its folder. */
+/** One real node: a `kvorum start` that can be stopped, killed and restarted on its folder. It runs in a host (node-host.ts), or as a process. */
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { Http } from "./http.js";
+import { fitsHost, HostedNode, WORKER } from "./node-host.js";
 import { spawnKvorum } from "./program.js";
 import { until } from "./until.js";
 
@@ -24,7 +25,11 @@ export interface NodeOptions {
   readonly wrapper?: readonly string[];
   /** Another build of the program than the one under test. */
   readonly program?: string | undefined;
+  /** Gives this node a process of its own, as `useProcesses` does for a whole file. */
+  readonly isProcess?: boolean;
 }
+
+type Child = ChildProcessWithoutNullStreams | HostedNode;
 
 const LOOPBACK = "127.0.0.1";
 const LOG_LINES_MAX = 3_000;
@@ -33,7 +38,7 @@ export class KvorumNode {
   readonly http: Http;
   /** The last lines of its output, which are printed when a test fails. */
   readonly log: string[] = [];
-  #child: ChildProcessWithoutNullStreams | undefined;
+  #child: Child | undefined;
   #isReady = false;
 
   constructor(public options: NodeOptions) {
@@ -78,9 +83,10 @@ export class KvorumNode {
   async start(options: Partial<NodeOptions> = {}): Promise<void> {
     if (this.#child !== undefined) throw new Error(`${this.name} is running already`);
     this.options = { ...this.options, ...options };
-    const { env = {}, wrapper = [], program } = this.options;
     this.#isReady = false;
-    const child = spawnKvorum(this.args, { env, wrapper, program });
+    const child = this.options.isProcess !== true && fitsHost(this.name, this.args, this.options)
+      ? new HostedNode(this.args, this.options.env)
+      : spawnKvorum(this.args, this.options);
     this.#child = child;
     this.#listen(child);
     await until(`${this.name} is ready`, () => {
@@ -97,6 +103,12 @@ export class KvorumNode {
   /** Ends the process with SIGTERM, and returns its exit code. */
   stop(): Promise<number | null> {
     return this.#end("SIGTERM");
+  }
+
+  /** Ends the node in the quickest way, after its test. */
+  async discard(): Promise<void> {
+    this.http.close();
+    await (this.#child instanceof HostedNode ? this.stop() : this.kill());
   }
 
   /** Resolves with the exit code once the process ends by itself. */
@@ -117,7 +129,7 @@ export class KvorumNode {
     return code;
   }
 
-  #listen(child: ChildProcessWithoutNullStreams): void {
+  #listen(child: Child): void {
     createInterface({ input: child.stdout }).on("line", (line) => {
       if (line.startsWith("ready")) this.#isReady = true;
       this.#say(line);
@@ -140,7 +152,7 @@ export class KvorumNode {
  * its own. All lie below those of the benchmarks, and those that the system gives to outgoing connections.
  */
 const PORTS_EACH = 2_300;
-const PORTS_FROM = 10_240 + PORTS_EACH * (Number(process.env["VITEST_POOL_ID"] ?? 0) % 3);
+const PORTS_FROM = 10_240 + PORTS_EACH * WORKER;
 const PORTS_TO = PORTS_FROM + PORTS_EACH;
 const taken = new Set<number>();
 

@@ -1,5 +1,5 @@
 /**
- * Vitest's global setup for the tests on real processes: prepares a program that starts a node in half of the time.
+ * Vitest's global setup for the tests on real processes: prepares a program that starts a node in half of the time, and starts the hosts (node-host.ts).
  *
  * The tests start many hundreds of nodes, and each would find and compile the same code. So the built
  * bundle and the packages that a node loads are joined into one script, for which a first cluster records V8's code cache.
@@ -14,6 +14,7 @@ import { build, type Plugin } from "esbuild";
 import { isLong } from "../../packages/core/test/counts.js";
 import { Cluster } from "./cluster.js";
 import { kv } from "./http.js";
+import { startHosts } from "./node-host.js";
 import { bin } from "./program.js";
 
 const bundle = new URL("../../packages/server/dist/bundle/main.js", import.meta.url);
@@ -79,4 +80,5 @@ export async function setup(): Promise<void> {
   await writeScript(join(folder, "script.js"));
   await recordCache(program);
   process.env["KVORUM_TEST_QUICK_NODE"] = program;
+  await startHosts(folder);
 }

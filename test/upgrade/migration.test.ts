@@ -6,9 +6,12 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { useProcesses } from "../support/node-host.js";
 import { kvorum, spawnKvorum } from "../support/program.js";
 import { migrate } from "./migrate.mjs";
 import { expectContent, nodeOn, siblingsAt, unpack, type Content } from "./stored.js";
+
+useProcesses();
 
 /** The program is started for each flush. As one file it starts in a fraction of the time that its modules need. */
 const bundled = mkdtempSync(join(import.meta.dirname, "../../node_modules/.kvorum-migrate-"));

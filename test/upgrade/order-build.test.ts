@@ -5,10 +5,13 @@ import { dirname, join } from "node:path";
 import { open } from "kvorum";
 import { expect, it } from "vitest";
 import { lookUntil } from "../../bench/src/until.js";
+import { useProcesses } from "../support/node-host.js";
 import { freePort, type KvorumNode } from "../support/node.js";
 import { DEADLINE_MS, until } from "../support/until.js";
 import { expectBatches } from "./ordered-reads.js";
 import { nodeOn, succeeds, unpackCase } from "./stored.js";
+
+useProcesses();
 
 const BATCHES = 12;
 

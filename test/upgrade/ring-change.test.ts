@@ -4,9 +4,12 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import type { ClusterView } from "../support/cluster.js";
 import { kv } from "../support/http.js";
+import { useProcesses } from "../support/node-host.js";
 import type { KvorumNode } from "../support/node.js";
 import { until } from "../support/until.js";
 import { clockAt, membersIn, nodeOn, started, unpackCase } from "./stored.js";
+
+useProcesses("n4");
 
 const keys = Array.from({ length: 60 }, (_, at) => `k${at}`);
 

@@ -42,7 +42,7 @@ describe.each(releases)("what %s stored", (release) => {
     async (engine) => {
       const { root, singles } = unpack(release);
       const { folder, content } = singles.find((each) => each.engine === engine) as (typeof singles)[number];
-      const node = await nodeOn(join(root, folder), { flags: ["--engine", engine] });
+      const node = await nodeOn(join(root, folder), { flags: ["--engine", engine], isProcess: true });
       await node.start();
       await expectContent(node, content);
       const { conflicts } = await node.http.json<{ conflicts: readonly { key: string }[] }>("/v1/conflicts");
@@ -137,7 +137,7 @@ it.each(releases.filter((release) => release !== "b8fd16d"))(
       await succeeds(root, "restore", "--from", place, "--data", `new-${place}`, ...(key ? ["--key", key] : []));
       const nodes = await started(backups.folders.map((_, at) => join(root, `new-${place}`, `n${at + 1}`)));
       await expectContent(nodes[0], backups.content);
-      await Promise.all(nodes.map((node) => node.kill()));
+      await Promise.all(nodes.map((node) => node.discard()));
     }
   },
 );

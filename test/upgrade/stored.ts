@@ -97,7 +97,7 @@ export async function nodeOn(data: string, options: Partial<NodeOptions> = {}): 
   const node = new KvorumNode({ name: "n1", data, httpPort: await freePort(), peerPort: await freePort(), ...options });
   onTestFinished(async ({ task }) => {
     if (task.result?.state === "fail") console.error(node.log.slice(-30).join("\n"));
-    await node.kill();
+    await node.discard();
   });
   return node;
 }
