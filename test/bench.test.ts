@@ -7,6 +7,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { KINDS } from "../bench/dist/paced/requests.js";
+import { ratioOf } from "../bench/dist/ratio.js";
 import { count, isLong } from "../packages/core/test/counts.js";
 import { cleanEnvironment } from "./support/program.js";
 import { SHORT_LIVED } from "./support/v8.js";
@@ -58,6 +60,8 @@ test.concurrent("the rows of the matrix are printed in the order asked for, as a
   const rows = [
     "append",
     "update",
+    "document-increment",
+    "consistent-put",
     "document-get",
     "down-put",
     "delete",
@@ -65,7 +69,7 @@ test.concurrent("the rows of the matrix are printed in the order asked for, as a
     "expiry-read",
     "often-patch",
     "sum-update",
-  ].slice(0, count(2, 9));
+  ].slice(0, count(4, 11));
   const { lines, machine, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum");
   expect(lines.map(({ row }) => row)).toEqual(rows);
   expect(stdout).toContain(machine.model);
@@ -73,33 +77,12 @@ test.concurrent("the rows of the matrix are printed in the order asked for, as a
   expect(stdout).toMatch(/^\| `update`, default bucket \| Kvorum \| 8 in flight \| [\d,]+ \|/m);
 });
 
-test.concurrent("another checkout takes turns with this one, also for documents, registers and tables", async () => {
-  const rows = ["document-patch", "document-increment", "consistent-put", "put-item"];
-  const checkout = fileURLToPath(new URL("..", import.meta.url));
-  const { lines, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum,kvorum-http", "--before", checkout);
-  expect(lines.map(({ row, system }) => `${row} ${system}`)).toEqual([
-    "document-patch kvorum",
-    "document-patch kvorum-http",
-    "document-patch before",
-    "document-patch before-http",
-    "document-increment kvorum",
-    "document-increment kvorum-http",
-    "document-increment before",
-    "document-increment before-http",
-    "consistent-put kvorum",
-    "consistent-put before",
-    "put-item kvorum-http",
-    "put-item before-http",
-  ]);
-  expect(stdout).toContain("| paired ratio to the other checkout |");
-});
-
 test.concurrent("frames: the simulator's counts are printed", async () => {
   const { stdout } = await run("frames", "--members", "3");
   expect(stdout).toMatch(/^\| get \| 4\.6 \|$/m);
 });
 
-/** Runs `ordinary` or `flood` on a few small documents, and gives the tables that it has saved. */
+/** Runs `compare` or `flood` on a few small documents, and gives the tables that it has saved. */
 async function paced(...args: string[]): Promise<Record<"lines" | "idle", Record<string, string | number>[]>> {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
   try {
@@ -111,10 +94,19 @@ async function paced(...args: string[]): Promise<Record<"lines" | "idle", Record
   }
 }
 
-test.concurrent("ordinary: every kind of request is sent, and its CPU time and frames are counted", async () => {
-  const brief = ["--rate", "20", "--warmup", "0.001", "--rounds", "1", "--seconds", "0.1"];
-  const { lines, idle } = await paced("ordinary", "--via", "client,http", "--systems", "kvorum,null", ...brief);
-  expect(lines).toHaveLength(2 * 14 + 3);
+test.concurrent("compare: every kind of request is sent, and its CPU time and frames are counted", async () => {
+  const brief = ["--rate", "20", "--warmup", "1", "--concurrency", "1", "--turns", "1", "--seconds", "0.05"];
+  const { lines, idle } = await paced(
+    "compare",
+    "--kinds",
+    KINDS.join(),
+    "--via",
+    "client,http",
+    "--systems",
+    "kvorum,null",
+    ...brief,
+  );
+  expect(lines).toHaveLength(2 * KINDS.length + 3);
   for (const line of lines) {
     // A busy machine can make any request time out.
     expect(line["failed"]).toMatch(/^(0|((timeout|overloaded|HTTP 50[34]): \d+(, )?)+)$/);
@@ -124,6 +116,34 @@ test.concurrent("ordinary: every kind of request is sent, and its CPU time and f
   expect(lines[0]).toMatchObject({ request: "get", caller: "Kvorum, client" });
   expect(Number(lines[0]!["own frames"])).toBeGreaterThan(1);
   expect(idle.map(({ system }) => system)).toEqual(["Kvorum", "baseline"]);
+});
+
+test.concurrent("compare: another checkout takes turns with this one, and the ratio has its interval", async () => {
+  const checkout = fileURLToPath(new URL("..", import.meta.url));
+  const brief = ["--warmup", "1", "--concurrency", "4", "--turns", "3", "--seconds", "0.05", "--lull", "0.05"];
+  const { lines } = await paced(
+    "compare",
+    "--systems",
+    "kvorum",
+    "--before",
+    checkout,
+    "--warmup-seconds",
+    "0.05",
+    ...brief,
+  );
+  expect(lines).toMatchObject([
+    { caller: "the other checkout, client", "relative rate": "1" },
+    { caller: "Kvorum, client", "relative CPU": expect.stringMatching(/^[\d.]+ \([\d.]+–[\d.]+\)$/) },
+  ]);
+  for (const line of lines) expect(Object.keys(line)).toContain("after the lull, ops/s");
+});
+
+test("a ratio ignores what the machine's speed does to both sides, and its interval is Student's", () => {
+  const steady = ratioOf([120, 60, 240], [100, 50, 200]);
+  for (const figure of Object.values(steady)) expect(figure).toBeCloseTo(1.2);
+  // The logarithms are 1 and -1, so their standard error is 1.
+  const { mean, to } = ratioOf([Math.E, 1], [1, Math.E]);
+  expect([mean, Math.log(to)]).toEqual([expect.closeTo(1), expect.closeTo(12.71)]);
 });
 
 test.concurrent("flood: no more is served than was sent", async () => {
@@ -186,7 +206,7 @@ test.concurrent("tail: every caller keeps its rate through each event, and no re
 test.for([
   [["tail", "--via", "udp"], "--via: udp is none of tcp, urls, http\n"],
   [["tail", "--turns", "6"], "--turns: at most one for each of the 5 members, not 6\n"],
-  [["ordinary", "--records", "70"], "--records: a multiple of 50, not 70\n"],
+  [["compare", "--records", "70"], "--records: a multiple of 50, not 70\n"],
   [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],
   [["growth", "keys", "many"], "COUNT: a number above 0, not many\n"],

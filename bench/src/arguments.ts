@@ -4,7 +4,7 @@ import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "repair backups migration growth size frames ordinary flood storm tail shares secure consistent ranges queue indexes queries dynamodb links poor-links subscriptions yjs offline".split(
+  "repair backups migration growth size frames compare flood storm tail shares secure consistent ranges queue indexes queries dynamodb links poor-links subscriptions yjs offline".split(
     " ",
   );
 
@@ -30,8 +30,6 @@ export interface BenchArguments {
   readonly systems: readonly OwnSystem[];
   /** Whether to run the other stores; "ready": those whose server and client are both installed. */
   readonly peers: boolean | "ready";
-  /** Another built checkout, which runs beside this one. */
-  readonly before: string | undefined;
   /** Exit with 1 when a goal is missed. */
   readonly check: boolean;
   /** The file for the results as JSON; default bench/results/<date>.json. */
@@ -51,7 +49,6 @@ const usage = `usage: npm run bench -- [flags], or npm run bench -- SUBCOMMAND (
   --concurrency 64            requests in flight; with a list, a line for each
   --rates 500,2000            the row half again, so many requests a second also while
                               answers are slow; latency counts from when each was due
-  --before CHECKOUT           another built checkout takes turns with this one
   --rounds 7                  the median is shown
   --seconds 1 --warmup 15     counted seconds a round, and full load before a row
   --records 100000 --value-size 1024
@@ -92,7 +89,6 @@ export function parseArguments(args: string[]): BenchArguments {
     members,
     check: values.check ?? false,
     out: values.out,
-    before: values.before,
   };
 }
 
@@ -112,7 +108,6 @@ function flagsOf(args: string[]) {
     members: text,
     systems: text,
     out: text,
-    before: text,
     peers: flag,
     "no-peers": flag,
     quick: flag,

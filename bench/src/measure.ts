@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { runLoad, type LoadOptions, type LoadResult } from "../../packages/server/dist/cli/bench/load.js";
 import { cpuMicros } from "./cpu-time.js";
 import { median } from "./median.js";
+import { ratioOf, type Ratio } from "./ratio.js";
 
 export const IN_FLIGHT = 64;
 
@@ -38,14 +39,10 @@ export function throughputOf(rounds: readonly Pick<Measured, "opsPerSecond">[]):
   return median(rounds.map(({ opsPerSecond }) => opsPerSecond));
 }
 
-/** The ratio of the two throughputs that a table prints, so that a reader can check it. */
-export function shareOf(own: readonly Measured[], others: readonly Measured[]): number {
-  return throughputOf(own) / throughputOf(others);
-}
-
-/** The median ratio of the rounds that ran next to each other. It varies less than {@link shareOf} on a busy machine. */
-export function pairedRatio(own: readonly Measured[], others: readonly Measured[]): number {
-  return median(own.map(({ ops }, round) => ops / (others[round]?.ops ?? NaN)));
+/** Compares the throughputs of rounds that ran next to each other. */
+export function shareOf(own: readonly Measured[], others: readonly Measured[]): Ratio {
+  const rates = (rounds: readonly Measured[]): number[] => rounds.map(({ opsPerSecond }) => opsPerSecond);
+  return ratioOf(rates(own), rates(others));
 }
 
 export function failuresOf({ errors }: LoadResult): number {

@@ -4,6 +4,7 @@ import { cpus } from "node:os";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { BenchArguments } from "./arguments.js";
+import { ratioText } from "./ratio.js";
 import { rows, stages } from "./rows.js";
 import { isSame, type Goal, type Line } from "./summary.js";
 import type { SystemName } from "./systems/system.js";
@@ -24,8 +25,6 @@ const titles: Readonly<Record<SystemName, string>> = {
   "bare-http": "bare `node:http`",
   kvorum: "Kvorum",
   "kvorum-http": "Kvorum over HTTP",
-  before: "the other checkout",
-  "before-http": "the other checkout over HTTP",
   redis: "Redis Cluster with `WAIT 1`",
   nats: "NATS KV",
   etcd: "etcd",
@@ -37,7 +36,7 @@ export function markdown(lines: readonly Cells[]): string {
   const [first = {}] = lines;
   const text = (cell: string | number): string =>
     typeof cell === "string" ? cell : Math.round(cell).toLocaleString("en");
-  const rule = Object.values(first).map((cell) => (/^([\d.,]+|–)$/.test(text(cell)) ? "---:" : "---"));
+  const rule = Object.values(first).map((cell) => (/^([\d.,]+( \(.*\))?|–)$/.test(text(cell)) ? "---:" : "---"));
   const all = [Object.keys(first), rule, ...lines.map((line) => Object.values(line).map(text))];
   return all.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
@@ -61,9 +60,8 @@ export function matrixText(lines: readonly Line[], args: BenchArguments, date: s
       "server CPU, µs": line.serverMicrosPerOp ?? "–",
       ...(others.length < lines.length && {
         "baseline, ops/s": baselineOf(line)?.opsPerSecond ?? "–",
-        "relative to the baseline": line.ofNull?.toFixed(2) ?? "–",
+        "relative to the baseline": line.ofNull === null ? "–" : ratioText(line.ofNull),
       }),
-      ...(args.before !== undefined && { "paired ratio to the other checkout": line.ofBefore?.toFixed(2) ?? "–" }),
       ...(hasErrors && { failed: line.errors }),
     }));
   const method = [
@@ -98,6 +96,6 @@ export function goalText({ what, wanted, reached, met }: Goal): string {
 function requestText({ row, system, workload }: Line): string {
   const { title, stage } = rows[row];
   if (stage === "documents") return title;
-  if (/^(kvorum|before)/.test(system)) return `${title}, ${stages[stage]}`;
+  if (system.startsWith("kvorum")) return `${title}, ${stages[stage]}`;
   return Object.values(rows).find((each) => each.isPlain && each.workload === workload)?.title ?? workload;
 }

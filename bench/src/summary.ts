@@ -1,7 +1,8 @@
 /** Evaluates the rounds: medians, each system's share of the null Dynamo's speed, and the goals. */
 import type { BenchArguments } from "./arguments.js";
-import { failuresOf, IN_FLIGHT, pairedRatio, shareOf, slowest, throughputOf } from "./measure.js";
+import { failuresOf, IN_FLIGHT, shareOf, slowest, throughputOf } from "./measure.js";
 import { median } from "./median.js";
+import type { Ratio } from "./ratio.js";
 import { pointsOf, type Point, type Round } from "./rounds.js";
 import { rows } from "./rows.js";
 import type { SystemName } from "./systems/system.js";
@@ -18,9 +19,7 @@ export interface Line extends Point {
   /** Failed operations in all rounds. */
   readonly errors: number;
   /** The rate as a share of the durable null's at the same point. Null if that was not run, and in an open loop. */
-  readonly ofNull: number | null;
-  /** The paired ratio to the checkout of `--before`. */
-  readonly ofBefore: number | null;
+  readonly ofNull: Ratio | null;
 }
 
 export interface Goal {
@@ -35,10 +34,9 @@ export function linesOf(rounds: readonly Round[], args: BenchArguments): readonl
     const here = rounds.filter((round) => isSame(round.point, point));
     const roundsOf = (system: string): readonly Round[] => here.filter((round) => round.system === system);
     return [...new Set(here.map(({ system }) => system))].map((system) => {
-      const beside = (other: string, compare: typeof shareOf): number | null =>
-        point.rate === undefined && roundsOf(other).length > 0 ? compare(roundsOf(system), roundsOf(other)) : null;
-      const ofBefore = system.startsWith("kvorum") ? beside(system.replace("kvorum", "before"), pairedRatio) : null;
-      return { ...lineOf(point, system, roundsOf(system)), ofNull: beside("null", shareOf), ofBefore };
+      const isCompared = point.rate === undefined && roundsOf("null").length > 0;
+      const ofNull = isCompared ? shareOf(roundsOf(system), roundsOf("null")) : null;
+      return { ...lineOf(point, system, roundsOf(system)), ofNull };
     });
   });
 }
@@ -50,7 +48,7 @@ export function goalsOf(lines: readonly Line[]): readonly Goal[] {
     if (!line.system.startsWith("kvorum") || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
     const isHttp = line.system === "kvorum-http";
     const { share, p99 } = isHttp ? { share: rows[line.row].httpShare, p99: undefined } : rows[line.row];
-    const speed = line.ofNull ?? 0;
+    const speed = line.ofNull?.mean ?? 0;
     const slowness = line.p99Ms / theNull.p99Ms;
     const goals: Goal[] = [];
     if (share !== undefined) {
@@ -79,7 +77,7 @@ export function isSame(a: Point, b: Point): boolean {
   return a.row === b.row && a.concurrency === b.concurrency && a.rate === b.rate;
 }
 
-function lineOf(point: Point, system: SystemName, rounds: readonly Round[]): Omit<Line, "ofNull" | "ofBefore"> {
+function lineOf(point: Point, system: SystemName, rounds: readonly Round[]): Omit<Line, "ofNull"> {
   const opsPerSecond = throughputOf(rounds);
   const known = (values: readonly (number | null)[]): number | null => {
     const told = values.filter((value) => value !== null);

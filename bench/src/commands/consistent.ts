@@ -11,6 +11,7 @@ import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, shareOf, slowest, throughputOf, type Measured } from "../measure.js";
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
+import { ratioText } from "../ratio.js";
 import { atLeast, type Goal } from "../summary.js";
 import { startNull } from "../systems/null.js";
 import { isInstalled, startPeer } from "../systems/peer.js";
@@ -83,8 +84,8 @@ async function compareRates(): Promise<void> {
         request: op === "read" ? "get" : "put",
         system: name,
         "ops/s": throughputOf(done[op]),
-        "relative to the available bucket": shareOf(done[op], available.done[op]).toFixed(2),
-        ...(peer && { "relative to etcd": shareOf(done[op], peer.done[op]).toFixed(2) }),
+        "relative to the available bucket": ratioText(shareOf(done[op], available.done[op])),
+        ...(peer && { "relative to etcd": ratioText(shareOf(done[op], peer.done[op])) }),
         "server CPU, µs": median(done[op].map(({ serverMicrosPerOp }) => serverMicrosPerOp ?? NaN)),
         "p99, ms": median(done[op].map((each) => slowest(each, "p99Ms"))).toFixed(1),
         failed: done[op].reduce((sum, each) => sum + failuresOf(each), 0),
@@ -96,7 +97,7 @@ async function compareRates(): Promise<void> {
     `${method}, medians of ${rounds} rounds of ${roundMs / 1_000} s. ${machine.model}, ${machine.cpus} cores, Node ${machine.node}.\n`,
   );
   console.log(`${markdown(lines)}\n`);
-  const share = shareOf(consistent.done.update, available.done.update);
+  const share = shareOf(consistent.done.update, available.done.update).mean;
   goals.push(atLeast("consistent puts, relative to available ones", share, 0.8));
 }
 

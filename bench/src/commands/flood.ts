@@ -5,6 +5,7 @@ import { VIAS } from "../paced/kvorum.js";
 import { failuresText, percentile, type Load, type Sample } from "../paced/load.js";
 import { Data, KINDS } from "../paced/requests.js";
 import { choiceOf, membersOf, recordsOf, startStores, SYSTEMS } from "../paced/stores.js";
+import { rateOf } from "../paced/turns.js";
 
 /** A request is served in time if it succeeds this soon after it was due. */
 const IN_TIME_MS = 1_000;
@@ -84,9 +85,7 @@ await save(flags.out || undefined, `flood-${date.slice(0, 19)}.json`, `${json}\n
 async function capacityOf(send: Send): Promise<number> {
   const { inFlight, warmup } = options;
   await send({ inFlight, seconds: warmup });
-  const samples = await send({ inFlight, seconds: warmup / 2 });
-  const endMs = samples.reduce((last, sample) => Math.max(last, sample.endMs), 0);
-  return (1_000 * samples.filter(({ failure }) => failure === null).length) / endMs;
+  return rateOf(await send({ inFlight, seconds: warmup / 2 }));
 }
 
 async function flood(title: string, send: Send, capacity: number, times: number): Promise<Cells> {

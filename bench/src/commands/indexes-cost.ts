@@ -5,6 +5,7 @@ import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, repeat, shareOf, throughputOf, timed, type Measured } from "../measure.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
+import { ratioText } from "../ratio.js";
 import { atLeast, type Goal } from "../summary.js";
 import { byOwner, byState, issueKey, issueOf, ISSUES_OF_OWNER, PAGE, type Issue } from "./indexes-issues.js";
 
@@ -94,10 +95,10 @@ async function compareUpdates(
   const lines = [none, ...others].map(({ name, done }) => ({
     updates: name,
     "ops/s": throughputOf(done),
-    "relative to no index": shareOf(done, none.done).toFixed(2),
+    "relative to no index": ratioText(shareOf(done, none.done)),
     "server CPU, µs": median(done.map(({ serverMicrosPerOp }) => serverMicrosPerOp ?? NaN)),
     failed: done.reduce((sum, each) => sum + failuresOf(each), 0),
   }));
   console.log(`\n${IN_FLIGHT} in flight, medians of ${rounds} rounds of ${roundMs / 1_000} s.\n\n${markdown(lines)}`);
-  return others.map(({ name, done }) => atLeast(`updates with ${name}`, shareOf(done, none.done), SHARE_MIN));
+  return others.map(({ name, done }) => atLeast(`updates with ${name}`, shareOf(done, none.done).mean, SHARE_MIN));
 }

@@ -55,12 +55,8 @@ async function startAll(others: readonly Peer[]): Promise<readonly System[]> {
   const wants = (name: string): boolean => args.systems.some((each) => each === name);
   if (wants("null")) started.push(await startNull(true, args));
   if (wants("null-memory")) started.push(await startNull(false, args));
-  if (wants("kvorum") || wants("kvorum-http")) {
-    const other = args.before === undefined ? [] : await startKvorum(args, args.before);
-    started.push(
-      ...[...(await startKvorum(args)), ...other].filter(({ name }) => wants(name.replace("before", "kvorum"))),
-    );
-  }
+  if (wants("kvorum") || wants("kvorum-http"))
+    started.push(...(await startKvorum(args)).filter(({ name }) => wants(name)));
   if (wants("bare-http")) started.push(await startBareHttp(args));
   for (const peer of others) started.push(await startPeer(peer, args));
   return started;

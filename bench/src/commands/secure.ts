@@ -11,6 +11,7 @@ import { Cluster } from "../cluster.js";
 import { IN_FLIGHT, measureLoad, shareOf, throughputOf, type Measured } from "../measure.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
+import { ratioText } from "../ratio.js";
 
 const RECORDS = 20_000;
 const VALUE_BYTES = 1_024;
@@ -39,6 +40,6 @@ const lines = [plain, secure].map(({ isSecure, done }) => ({
   cluster: isSecure ? "with tokens and TLS" : "without",
   "ops/s": throughputOf(done),
   "server CPU, µs": median(done.map(({ serverMicrosPerOp }) => serverMicrosPerOp ?? NaN)),
-  "relative throughput": shareOf(done, plain.done).toFixed(2),
+  "relative throughput": ratioText(shareOf(done, plain.done)),
 }));
 console.log(markdown(lines));

@@ -50,6 +50,10 @@ def requests_of(kv: Any, setup: dict[str, Any]) -> dict[str, Request]:
         page = [each async for each in indexed.find("byOwner", equal=[next(owners)], limit=setup["page"])]
         check(len(page), setup["page"])
 
+    async def query() -> None:
+        where = {"owner": next(owners), "visits": {"$gte": 0}}
+        check(len([each async for each in indexed.find(where=where, limit=setup["page"])]), setup["page"])
+
     async def count() -> None:
         check(await indexed.count("byOwner", equal=[next(owners)]), setup["ordersOfOwner"])
 
@@ -69,11 +73,13 @@ def requests_of(kv: Any, setup: dict[str, Any]) -> dict[str, Request]:
         "get": lambda: get(orders),
         "put": lambda: orders.put(next(keys), setup["order"] | status()),
         "patch": lambda: orders.patch(next(keys), status()),
+        "minimal-patch": lambda: orders.patch(next(keys), status(), returning=False),
         "update": lambda: orders.update(next(keys), visited),
         "save": save,
         "schema-patch": lambda: checked.patch(next(keys), status()),
         "subscribed-patch": lambda: subscribed.patch(next(keys), status()),
         "find": find,
+        "query": query,
         "count": count,
         "get-many": lambda: orders.get_many(batch()),
         "put-many": lambda: orders.put_many((key, setup["order"] | status()) for key in batch()),

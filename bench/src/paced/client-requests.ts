@@ -22,6 +22,7 @@ export function clientRequests(library: typeof Client, client: Client.Kvorum, da
     get: async () => found(await orders.get(data.key())),
     put: () => orders.put(data.key(), data.changed()),
     patch: () => orders.patch(data.key(), { status: data.status() }),
+    "minimal-patch": () => orders.patch(data.key(), { status: data.status() }, { returning: false }),
     update: () => orders.update(data.key(), (old) => visited(found(old))),
     async save() {
       const key = data.key();
@@ -34,6 +35,10 @@ export function clientRequests(library: typeof Client, client: Client.Kvorum, da
       let count = 0;
       for await (const _ of indexed.find("byOwner", { equal: [data.owner()], limit: PAGE })) count++;
       checkCount(count, PAGE);
+    },
+    async query() {
+      const where = { owner: data.owner(), visits: { $gte: 0 } };
+      checkCount((await Array.fromAsync(indexed.find({ where, limit: PAGE }))).length, PAGE);
     },
     count: async () => checkCount(await indexed.count("byOwner", { equal: [data.owner()] }), ORDERS_OF_OWNER),
     "get-many": async () => checkBatch(await orders.getMany(data.keys(BATCH))),

@@ -19,6 +19,8 @@ interface Result {
   readonly value: string;
 }
 
+const MERGE_PATCH = { "content-type": "application/merge-patch+json" };
+
 export function httpRequests(nodes: readonly HttpCaller[], data: Data): Requests {
   let turn = 0;
   const send: HttpCaller["send"] = (...request) => (nodes[turn++ % nodes.length] as HttpCaller).send(...request);
@@ -29,10 +31,8 @@ export function httpRequests(nodes: readonly HttpCaller[], data: Data): Requests
     const { body, context } = await send("GET", path);
     return { value: JSON.parse(body) as OwnedOrder, context };
   };
-  const patch = async (bucket: string): Promise<unknown> => {
-    const headers = { "content-type": "application/merge-patch+json" };
-    return JSON.parse((await write("PATCH", document(bucket), { status: data.status() }, headers)).body);
-  };
+  const patch = async (bucket: string): Promise<unknown> =>
+    JSON.parse((await write("PATCH", document(bucket), { status: data.status() }, MERGE_PATCH)).body);
   const resultsOf = ({ body }: { readonly body: string }): Result[] => {
     const { results } = JSON.parse(body) as { results: Result[] };
     for (const { status = 200 } of results) if (status >= 300) throw new Failed(`HTTP ${status}`);
@@ -59,6 +59,8 @@ export function httpRequests(nodes: readonly HttpCaller[], data: Data): Requests
     get: () => read(document("orders")),
     put: () => write("PUT", document("orders"), data.changed()),
     patch: () => patch("orders"),
+    "minimal-patch": () =>
+      write("PATCH", document("orders"), { status: data.status() }, { ...MERGE_PATCH, prefer: "return=minimal" }),
     update() {
       const path = document("orders");
       return retried(async () => {
@@ -75,6 +77,18 @@ export function httpRequests(nodes: readonly HttpCaller[], data: Data): Requests
     "schema-patch": () => patch("checked"),
     "subscribed-patch": () => patch("subscribed"),
     find: () => checkQuery({ siblings: "document", limit: String(PAGE) }, PAGE),
+    async query() {
+      const where = { owner: data.owner(), visits: { $gte: 0 } };
+      let total = 0;
+      let cursor: string | undefined;
+      do {
+        const { body } = await send("POST", "queries/indexed", { where, limit: PAGE - total, cursor });
+        const page = JSON.parse(body) as { entries: unknown[]; cursor?: string | null };
+        total += page.entries.length;
+        cursor = page.cursor ?? undefined;
+      } while (total < PAGE && cursor !== undefined);
+      checkCount(total, PAGE);
+    },
     count: () => checkQuery({ count: "true" }, ORDERS_OF_OWNER),
     "get-many": async () => resultsOf(await send("POST", "batch?siblings=document", gets("orders", data.keys(BATCH)))),
     async "put-many"() {

@@ -54,16 +54,18 @@ export interface KvorumOptions {
   readonly checkout: string;
   readonly members: number;
   readonly vias: readonly Via[];
+  readonly countsFrames: boolean;
 }
 
-export async function startKvorum({ title, checkout, members, vias }: KvorumOptions, data: Data): Promise<Store> {
+export async function startKvorum(options: KvorumOptions, data: Data): Promise<Store> {
+  const { title, checkout, members, vias, countsFrames } = options;
   const library = (await import(
     pathToFileURL(resolve(checkout, "packages/client/dist/index.js")).href
   )) as typeof Client;
   const tapped = new TappedFrames();
   const cluster = await Cluster.start(members, {
     program: resolve(checkout, "packages/server/bin/kvorum.js"),
-    nodeFlags: ["--import", new URL("frame-tap.js", import.meta.url).href],
+    nodeFlags: countsFrames ? ["--import", new URL("frame-tap.js", import.meta.url).href] : [],
     onLog: (text) => tapped.read(text),
   });
   const client = await library.connect(cluster.seeds, { name: "bench" });
@@ -105,7 +107,7 @@ export async function startKvorum({ title, checkout, members, vias }: KvorumOpti
       filled.add(bucket);
       return bucket === "subscribed" ? startWorker(client) : undefined;
     },
-    frames: () => tapped.ask(cluster.pids),
+    frames: countsFrames ? () => tapped.ask(cluster.pids) : undefined,
     async close() {
       python?.close();
       for (const node of nodes) node.close();

@@ -31,6 +31,7 @@ export async function startPostgres(data: Data): Promise<Store> {
   return {
     title: "PostgreSQL",
     about: postgres.about,
+    isCompiled: true,
     pids: children.map(({ pid }) => pid),
     callers: [callerOf("PostgreSQL", postgresRequests(database, data))],
     prepare: () => Promise.resolve(undefined),
@@ -51,6 +52,7 @@ function postgresRequests(database: Database, data: Data): Partial<Requests> {
   return {
     get,
     put,
+    "minimal-patch": () => sql(SET_STATUS.replace(" RETURNING doc", ""), data.key(), data.status()),
     patch: async () => found((await sql(SET_STATUS, data.key(), data.status()))[0]),
     update() {
       const key = data.key();
@@ -62,6 +64,10 @@ function postgresRequests(database: Database, data: Data): Partial<Requests> {
     },
     find: async () =>
       checkCount((await sql(`SELECT doc ${OF_OWNER} ORDER BY id LIMIT ${PAGE}`, data.owner())).length, PAGE),
+    async query() {
+      const text = `SELECT doc ${OF_OWNER} AND (doc->'visits')::int >= 0 ORDER BY id LIMIT ${PAGE}`;
+      checkCount((await sql(text, data.owner())).length, PAGE);
+    },
     count: async () =>
       checkCount(Number((await sql(`SELECT count(*) ${OF_OWNER}`, data.owner()))[0]?.["count"]), ORDERS_OF_OWNER),
     "get-many": async () =>

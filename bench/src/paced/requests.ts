@@ -1,4 +1,4 @@
-/** The kinds of request that `ordinary` and `flood` send, and the documents and keys that they use. */
+/** The kinds of request that `compare` and `flood` send, and the documents and keys that they use. */
 import { orderOf, type Order } from "../systems/documents.js";
 
 export const PAGE = 20;
@@ -10,11 +10,13 @@ export const kinds = {
   get: { bucket: "orders", documents: 1 },
   put: { bucket: "orders", documents: 1 },
   patch: { bucket: "orders", documents: 1 },
+  "minimal-patch": { bucket: "orders", documents: 1 },
   update: { bucket: "orders", documents: 1 },
   save: { bucket: "orders", documents: 1 },
   "schema-patch": { bucket: "checked", documents: 1 },
   "subscribed-patch": { bucket: "subscribed", documents: 1 },
   find: { bucket: "indexed", documents: PAGE },
+  query: { bucket: "indexed", documents: PAGE },
   count: { bucket: "indexed", documents: 1 },
   "get-many": { bucket: "orders", documents: BATCH },
   "put-many": { bucket: "orders", documents: BATCH },

@@ -19,10 +19,12 @@ export interface Store {
   readonly title: string;
   /** What the store is; printed below the table. */
   readonly about: string;
+  /** Whether its servers are native code, which needs no warm-up. */
+  readonly isCompiled?: boolean;
   readonly pids: readonly number[];
   readonly callers: readonly Caller[];
   /** Writes the documents that requests of this kind need, and starts their worker. Gives the function that stops it. */
   prepare(kind: Kind): Promise<(() => Promise<void>) | undefined>;
-  frames?(): Promise<Frames>;
+  readonly frames?: (() => Promise<Frames>) | undefined;
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** The flags with which `ordinary` and `flood` choose their stores and callers, and the start of these. */
+/** The flags with which `compare` and `flood` choose their stores and callers, and the start of these. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,6 +20,8 @@ export interface Choice {
   readonly vias: readonly Via[];
   /** Another built checkout, or "". */
   readonly before: string;
+  /** Whether the nodes count their frames, which costs them a little CPU time. */
+  readonly countsFrames?: boolean;
 }
 
 /** What is not installed is left out, with a line on stderr. */
@@ -52,13 +54,15 @@ export function recordsOf(text: string): number {
   return records % ORDERS_OF_OWNER === 0 ? records : refuse(`--records: a multiple of ${ORDERS_OF_OWNER}, not ${text}`);
 }
 
-/** PostgreSQL always has three servers, so it runs only beside three nodes. */
-export function startStores({ systems, vias, before }: Choice, members: number, data: Data): Promise<Store[]> {
+/** What Kvorum is compared with comes first. PostgreSQL always has three servers, so it runs only beside three nodes. */
+export function startStores(choice: Choice, members: number, data: Data): Promise<Store[]> {
+  const { systems, vias, before, countsFrames = false } = choice;
+  const build = (title: string, checkout: string): Promise<Store> =>
+    startKvorum({ title, checkout, members, vias, countsFrames }, data);
   const stores: Promise<Store>[] = [];
-  if (systems.includes("kvorum"))
-    stores.push(startKvorum({ title: "Kvorum", checkout: CHECKOUT, members, vias }, data));
-  if (before !== "") stores.push(startKvorum({ title: "the other checkout", checkout: before, members, vias }, data));
   if (systems.includes("postgres") && members === postgres.processes) stores.push(startPostgres(data));
+  if (before !== "") stores.push(build("the other checkout", before));
+  if (systems.includes("kvorum")) stores.push(build("Kvorum", CHECKOUT));
   if (systems.includes("null")) stores.push(startBaseline(members, data));
   return Promise.all(stores);
 }

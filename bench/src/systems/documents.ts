@@ -102,7 +102,6 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
       }));
   };
 
-  /** The rule is set on the bucket, because the client of an older checkout takes no model. */
   const underSum =
     (prepare: Prepare): Prepare =>
     () =>

@@ -1,8 +1,6 @@
 /** Kvorum as users start it, in two ways on the same processes: through its client and over HTTP. */
-import { resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import type * as Client from "@kvorum/client";
-import type * as Targets from "../../../packages/server/dist/cli/bench/client-target.js";
+import { bytes, connect } from "@kvorum/client";
+import { clientTarget } from "../../../packages/server/dist/cli/bench/client-target.js";
 import { BENCH_BUCKET } from "../../../packages/server/dist/cli/bench/cluster-setup.js";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 import { recordKey, ValueSource } from "../../../packages/server/dist/cli/bench/workloads.js";
@@ -20,19 +18,11 @@ const EXPIRY_BUCKET = "bench-expiry";
 /** In seconds; longer than any run. */
 const EXPIRY = { ttl: 86_400 };
 
-/** Uses the engine of `KVORUM_ENGINE`, or the default one. `before`: another built checkout, whose nodes and client run in place of these. */
-export async function startKvorum(
-  options: SystemOptions,
-  before?: string,
-): Promise<readonly [client: System, http: System]> {
+/** Uses the engine of `KVORUM_ENGINE`, or the default one. */
+export async function startKvorum(options: SystemOptions): Promise<readonly [client: System, http: System]> {
   const { valueBytes, records, members } = options;
-  const name = before === undefined ? "kvorum" : "before";
-  const fileOf = (path: string): string =>
-    resolve(before ?? fileURLToPath(new URL("../../..", import.meta.url)), "packages", path);
-  const load = (path: string): Promise<unknown> => import(pathToFileURL(fileOf(path)).href);
-  const { bytes, connect } = (await load("client/dist/index.js")) as typeof Client;
-  const { clientTarget } = (await load("server/dist/cli/bench/client-target.js")) as typeof Targets;
-  const cluster = await Cluster.start(members, { program: fileOf("server/bin/kvorum.js"), hasDynamodb: true });
+  const name = "kvorum";
+  const cluster = await Cluster.start(members, { hasDynamodb: true });
   const client = await connect(cluster.seeds, { name: "bench" });
   await client.configure(EXPIRY_BUCKET, { conflicts: "lww" });
   for (const member of cluster.names) {
@@ -48,8 +38,7 @@ export async function startKvorum(
   const byDefault = filled("default", clientTarget(client, DEFAULT_BUCKET, valueBytes));
   const table = new Table(cluster.dynamodbPorts);
   const items = filled("table", itemTarget(table, valueBytes));
-  // Release 0.2 has no documents.
-  const documents = "documents" in client ? documentRows(name, client, options) : {};
+  const documents = documentRows(name, client, options);
   let created: Promise<void> | undefined;
   let secondWriter: Target | undefined;
   const stages: Readonly<Record<Exclude<Stage, "documents">, () => Promise<Target>>> = {

@@ -7,7 +7,7 @@ import type { Child } from "../child.js";
 import { IN_FLIGHT, timed } from "../measure.js";
 import type { RowName } from "../rows.js";
 
-export type SystemName = OwnSystem | "before" | "before-http" | "redis" | "nats" | "etcd" | "mongodb" | "postgres";
+export type SystemName = OwnSystem | "redis" | "nats" | "etcd" | "mongodb" | "postgres";
 
 export interface System {
   readonly name: SystemName;
