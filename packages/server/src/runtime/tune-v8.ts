@@ -30,6 +30,7 @@ const FLAGS = [
  * save CPU time but cost memory, for which a smaller budget has no room.
  */
 const ROOMY_FROM_BYTES = 256 * 1024 * 1024;
+const NEVER_MS = 2_000_000_000;
 const ROOMY = [
   // Let the heap grow more between full collections. V8 starts one after an amount of new memory that depends on the
   // heap's size. A node's heap is small and it allocates many buffers, so that would happen after every few megabytes.
@@ -37,6 +38,12 @@ const ROOMY = [
   // Grow the young generation quickly. A small one fills up before the requests in flight end, and their objects are
   // then promoted to the old generation.
   "--semi-space-growth-factor=16",
+  // Stay warm through a lull. V8 shrinks an idle heap with collections that also drop the hidden classes of requests'
+  // objects, and with those all optimized code that uses them. That collector cannot be turned off after the start, so it
+  // is put off for weeks. A node that is short of memory collects by itself (`collectGarbage`).
+  `--memory-reducer-delay-ms=${NEVER_MS}`,
+  `--gc-memory-reducer-start-delay-ms=${NEVER_MS}`,
+  "--retain-maps-for-n-gc=100",
 ];
 const TIGHT = ["--optimize-for-size"];
 
