@@ -11,7 +11,9 @@ import { run } from "../../packages/server/dist/bundle/main.js";
 async function serve(socket) {
   const tell = (...message) => socket.write(`${JSON.stringify(message)}\n`);
   const output = (name) => new Writable({ write: (chunk, _, done) => (tell(name, String(chunk)), done()) });
-  const lines = createInterface({ input: socket }).on("error", () => {})[Symbol.asyncIterator]();
+  const lines = createInterface({ input: socket })
+    .on("error", () => {})
+    [Symbol.asyncIterator]();
   const { args, env } = JSON.parse((await lines.next()).value);
   // A node also stops when its test has ended, and so has closed the connection.
   const stopRequest = lines.next().catch(() => {});

@@ -74,7 +74,8 @@ export class HostedNode extends EventEmitter {
   }
 
   kill(signal: NodeJS.Signals): void {
-    if (signal !== "SIGTERM") throw new Error("a hosted node cannot be killed: call useProcesses() at the top of the test file");
+    if (signal !== "SIGTERM")
+      throw new Error("a hosted node cannot be killed: call useProcesses() at the top of the test file");
     this.#socket.write("\n");
   }
 }

@@ -84,9 +84,10 @@ export class KvorumNode {
     if (this.#child !== undefined) throw new Error(`${this.name} is running already`);
     this.options = { ...this.options, ...options };
     this.#isReady = false;
-    const child = this.options.isProcess !== true && fitsHost(this.name, this.args, this.options)
-      ? new HostedNode(this.args, this.options.env)
-      : spawnKvorum(this.args, this.options);
+    const child =
+      this.options.isProcess !== true && fitsHost(this.name, this.args, this.options)
+        ? new HostedNode(this.args, this.options.env)
+        : spawnKvorum(this.args, this.options);
     this.#child = child;
     this.#listen(child);
     await until(`${this.name} is ready`, () => {

@@ -76,6 +76,15 @@ def test_patches_start_from_initial(kv, name):
     assert trips.patch("fields", {"at": None, "increment": 1}).value == {"n": 100, "increment": 1}
 
 
+def test_a_patch_can_decline_its_result(kv, name):
+    trips = kv.documents(name, initial={"n": 100}, merge={"/n": "sum"})
+    assert trips.patch("rome", {"by": "train"}, returning=False) is None
+    assert trips.patch("rome", increment={"/n": -1}, returning=False) is None
+    assert trips.get("rome").value == {"n": 99, "by": "train"}
+    with fails("not-found"):
+        trips.patch("oslo", {"by": "ship"}, if_exists=True, returning=False)
+
+
 def test_if_exists_creates_nothing(kv, name):
     trips = kv.documents(name, initial={"n": 1})
     with fails("not-found"):

@@ -9,7 +9,9 @@ def blocking() -> list[str]:
         cart: kvorum.Document | None = carts.get("alice")
         carts.put("alice", {}, base=cart)
         print(carts.get("alice").value)  # type: ignore[union-attr]
-        carts.patch("alice", incremnt={"/pen": 1})  # type: ignore[call-arg]
+        carts.patch("alice", incremnt={"/pen": 1})  # type: ignore[call-overload]
+        print(carts.patch("alice", {"pen": 1}).value)
+        print(carts.patch("alice", {"pen": 1}, returning=False).value)  # type: ignore[union-attr]
         carts.get(7)  # type: ignore[arg-type]
         kvorum.connect([], tokn="")  # type: ignore[call-arg]
         kv.bucket("notes", resolve=max)

@@ -1,12 +1,13 @@
 """The blocking classes. Each method runs the coroutine of the same name, and has its signature and its docstring."""
 
 import functools
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
-from typing import Any, Concatenate, Self, cast
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Mapping
+from typing import Any, Concatenate, Literal, Protocol, Self, Unpack, cast, overload
 
 from . import aio
 from ._arguments import Duration, Moment
-from ._results import Versioned
+from ._patches import PatchOptions
+from ._results import Document, Versioned
 from ._threads import BlockingIO, run
 
 
@@ -40,6 +41,20 @@ def _iterator[**P, T](
     return _method(method, _iterate)
 
 
+class _Patch(Protocol):
+    """The signatures of a document's `patch`. `_call` would keep only the first."""
+
+    @overload
+    def __call__(
+        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: Literal[True] = True, **options: Unpack[PatchOptions]
+    ) -> Document: ...
+
+    @overload
+    def __call__(
+        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: bool, **options: Unpack[PatchOptions]
+    ) -> Document | None: ...
+
+
 class _Wrapper:
     def __init__(self, inner: Any) -> None:
         self._inner = inner
@@ -65,7 +80,7 @@ class Documents(_Keyspace):
     keys = _iterator(aio.Documents.keys)
     put = _call(aio.Documents.put)
     update = _call(aio.Documents.update)
-    patch = _call(aio.Documents.patch)
+    patch: _Patch = cast(Any, _call(aio.Documents.patch))
     decide = _call(aio.Documents.decide)
     delete = _call(aio.Documents.delete)
     entries = _iterator(aio.Documents.entries)

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, Literal, Unpack, overload
 
 from ._arguments import OMITTED, Duration, Moment, context_header, expiry_header, segment_of
 from ._bulk import Changeable
@@ -15,7 +15,7 @@ from ._json import Json, dumps, loads
 from ._keyspace import ENVELOPE, Change, Quorum, maybe_repeated, not_found, suppress_missing
 from ._model_patches import Patched, decided, two_steps
 from ._models import Model, Plain
-from ._patches import Patch, patch_of
+from ._patches import Patch, PatchOptions, patch_of
 from ._results import Document, Snapshot, extras_in
 from ._views import View, context_with, deletes_in, split_context, versions_in, view_of
 
@@ -191,6 +191,16 @@ class Documents(Changeable[Document]):
                     return await self._found(reply.json())
                 lost_ms = self._lost_race(call)
 
+    @overload
+    async def patch(
+        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: Literal[True] = True, **options: Unpack[PatchOptions]
+    ) -> Document: ...
+
+    @overload
+    async def patch(
+        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: bool, **options: Unpack[PatchOptions]
+    ) -> Document | None: ...
+
     async def patch(
         self,
         key: str,
@@ -206,11 +216,13 @@ class Documents(Changeable[Document]):
         expires: Moment | None = None,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
-    ) -> Document:
+        returning: bool = True,
+    ) -> Document | None:
         """Changes a part of the document in one request. A missing key counts as `initial`, or else as `{}`.
 
         Pass either `fields`, a JSON Merge Patch in which None removes a field, or operations by JSON Pointer.
         `increment` needs the merge rule "sum" at its path, and `add` and `remove` need the rule "set".
+        With `returning=False`, the call returns None, which saves sending and parsing the whole document.
         """
         patch = patch_of(fields, set=set, rename=rename, increment=increment, add=add, remove=remove)
         model, initial, expiry, view = self._model, self._initial, expiry_header(ttl, expires), None
@@ -220,7 +232,8 @@ class Documents(Changeable[Document]):
                 # As an update, the patch stores exactly what the model has checked. But only a node can tell a repeat.
                 if idempotency_key is None and await self._declaration.has_rules(call, patch.rules()):
                     with suppress(_Resolves):
-                        return await self._patch_as_update(call, key, patch, if_exists, expiry)
+                        updated = await self._patch_as_update(call, key, patch, if_exists, expiry)
+                        return updated if returning else None
                 view = await self._view(call, key)
                 if view is None and if_exists:
                     raise not_found(key)
@@ -232,19 +245,20 @@ class Documents(Changeable[Document]):
                     await self._store_defaults(call, key, patch, None if view else first)
                 patch = sent
             headers, body = patch.encode(initial)
-            headers |= ENVELOPE | expiry
+            headers |= ENVELOPE | expiry | ({} if returning else {"Prefer": "return=minimal"})
             # A merge patch has no place for the initial value, so an update creates the document in that case.
             if if_exists or (fields is not None and initial not in (None, "{}")):
                 headers["If-Match"] = "*"
             query = {**_AS_DOCUMENT, "only": view and view.only}
             reply = await self._write(
-                call, "PATCH", key, headers, body, query=query, idempotency_key=idempotency_key, expected=(200, 412)
+                call, "PATCH", key, headers, body, query=query, idempotency_key=idempotency_key, expected=(200, 204, 412)
             )
-            if reply.response.status_code == 200:
-                return await self._found(reply.json())
+            if reply.response.status_code != 412:
+                return await self._found(reply.json()) if returning else None
             if if_exists:
                 raise not_found(key)
-            return await self._patch_as_update(call, key, patch, False, expiry, may_resolve=False)
+            created = await self._patch_as_update(call, key, patch, False, expiry, may_resolve=False)
+            return created if returning else None
 
     async def _patch_as_update(
         self, call: Call, key: str, patch: Patch, if_exists: bool, expiry: dict[str, str], may_resolve: bool = True

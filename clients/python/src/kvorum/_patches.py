@@ -6,8 +6,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from decimal import Decimal
 from itertools import combinations
-from typing import Any
+from typing import Any, TypedDict
 
+from ._arguments import Duration, Moment
 from ._errors import ValidationError, bad_parameter
 from ._json import Json, dumps, loads
 from ._paths import MISSING, Steps, frozen, names_of, overlap, part_at, pointer_of, with_part
@@ -79,6 +80,21 @@ class Patch:
         for verb, pointer, argument in self:
             value = operated(value, steps_in(value, pointer), verb, argument)
         return value
+
+
+class PatchOptions(TypedDict, total=False):
+    """The keywords that both signatures of a document's `patch` have."""
+
+    set: Mapping[str, Any] | None
+    rename: Mapping[str, str] | None
+    increment: Mapping[str, float] | None
+    add: Mapping[str, list[Any]] | None
+    remove: Mapping[str, list[Any]] | None
+    if_exists: bool
+    ttl: Duration | None
+    expires: Moment | None
+    idempotency_key: str | None
+    timeout: Duration | None
 
 
 def patch_of(fields: object, **given: object) -> Patch:

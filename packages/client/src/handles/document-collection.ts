@@ -4,14 +4,7 @@ import type { Duration } from "../base/durations.js";
 import type { Written } from "../calls/found.js";
 import type { ItemChanges, OfItem } from "../calls/items.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../calls/many.js";
-import type {
-  BatchOptions,
-  PatchOptions,
-  PutOptions,
-  RangeOptions,
-  ReadOptions,
-  DeleteOptions,
-} from "../options/buckets.js";
+import type { BatchOptions, PutOptions, RangeOptions, ReadOptions, DeleteOptions } from "../options/buckets.js";
 import type { MergePatch, Operations } from "../kinds/plain/patch.js";
 import type { Listing, Sorted } from "../calls/value-lists.js";
 import type { ItemKey } from "../base/key.js";
@@ -27,6 +20,7 @@ import type {
   DocumentUpdateOptions,
   InitialOptions,
   SaveOptions,
+  DocumentPatchOptions,
 } from "../options/documents.js";
 
 /**
@@ -46,7 +40,12 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
     options?: InitialOptions<T | In>,
   ): Promise<Document<T>>;
   put(sort: Sort, value: T | In, options?: SaveOptions): Promise<Written>;
-  patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Document<T>>;
+  patch(sort: Sort, patch: Operations | MergePatch<T>, options?: DocumentPatchOptions): Promise<Document<T>>;
+  patch(
+    sort: Sort,
+    patch: Operations | MergePatch<T>,
+    options: DocumentPatchOptions<boolean>,
+  ): Promise<Document<T> | undefined>;
   decide(sort: Sort, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
   decide(sort: Sort, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
   delete(sort: Sort, options?: DeleteOptions | SaveOptions): Promise<Written>;

@@ -17,7 +17,7 @@ import type { Live, LiveOptions } from "../calls/live.js";
 import { forEachKey } from "../calls/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../calls/many.js";
 import { checkOptions } from "../options/option-check.js";
-import type { BatchOptions, CallOptions, KeysOptions, ListOptions, PatchOptions } from "../options/buckets.js";
+import type { BatchOptions, CallOptions, KeysOptions, ListOptions } from "../options/buckets.js";
 import type {
   CursorOptions,
   PutOptions,
@@ -51,6 +51,7 @@ import type {
   DocumentUpdateOptions,
   InitialOptions,
   SaveOptions,
+  DocumentPatchOptions,
 } from "../options/documents.js";
 import { DocumentSteps } from "../kinds/documents/steps.js";
 import { querySourceOf, valuesOf } from "../queries/of-documents.js";
@@ -169,7 +170,17 @@ export class Documents<
    * `kv.documents`, or else as `{}`. With a schema, the client first validates the result, and normally writes that
    * result itself, as `update` does.
    */
-  patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
+  patch(key: Key, patch: Operations | MergePatch<T>, options?: DocumentPatchOptions): Promise<Document<T>>;
+  patch(
+    key: Key,
+    patch: Operations | MergePatch<T>,
+    options: DocumentPatchOptions<boolean>,
+  ): Promise<Document<T> | undefined>;
+  patch(
+    key: Key,
+    patch: Operations | MergePatch<T>,
+    options: DocumentPatchOptions<boolean> = NO_OPTIONS,
+  ): Promise<Document<T> | undefined> {
     return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
   }
 

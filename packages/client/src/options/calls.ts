@@ -72,7 +72,7 @@ export const CALLS = {
   "documents.get": READ,
   "documents.update": [...CALL, "explain", "r", "w", "sloppy", "ttl", "initial", "ifExists"],
   "documents.put": [...WRITE, "base"],
-  "documents.patch": PATCH,
+  "documents.patch": [...PATCH, "returning"],
   "documents.decide": [...CALL, "explain", "r", "w", "sloppy", "context", "base", "idempotencyKey"],
   "documents.delete": [...WRITE, "base", "purge"],
   "documents.touch": [...CALL, "explain", "r", "w", "sloppy"],

@@ -1,6 +1,14 @@
 /** The options and results of the calls on documents. */
 import type { Trace } from "@kvorum/core/client";
-import type { BucketDefaults, BucketModel, PutOptions, ReadOptions, UpdateOptions, WriteOptions } from "./buckets.js";
+import type {
+  BucketDefaults,
+  BucketModel,
+  PatchOptions,
+  PutOptions,
+  ReadOptions,
+  UpdateOptions,
+  WriteOptions,
+} from "./buckets.js";
 import type { JsonOptions } from "../values/codecs/options.js";
 import type { InputOf } from "../values/codecs/codec.js";
 import type { Question } from "../base/results/question.js";
@@ -82,4 +90,10 @@ export interface DecideOptions extends WriteOptions, BaseOption, Pick<ReadOption
    * that it is given.
    */
   readonly context?: string | undefined;
+}
+
+/** Options of a document's `patch`. */
+export interface DocumentPatchOptions<Returning extends boolean = true> extends PatchOptions {
+  /** With `false`, the call returns nothing. That saves sending and parsing the whole document. */
+  readonly returning?: Returning | undefined;
 }

@@ -69,6 +69,7 @@ const OWN = {
   token: (value) => (typeof value === "function" ? undefined : tokenProblem(String(value))),
   offline: offlineProblem,
   mergePatch: isFlag,
+  returning: isFlag,
   ifExists: isFlag,
   purge: isFlag,
   scan: isFlag,

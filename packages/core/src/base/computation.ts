@@ -33,7 +33,8 @@ export function compute<Input, Result>(
   input: Input,
   done: (outcome: Outcome<Result>) => void,
 ): (() => void) | undefined {
-  if (isOffloaded(primitives, computation.weightOf(input))) return primitives.offload?.(computation, input, done);
+  if (isOffloaded(primitives, computation.weightOf(input, primitives.text)))
+    return primitives.offload?.(computation, input, done);
   done(computedHere(primitives, computation, input));
   return undefined;
 }

@@ -63,8 +63,9 @@ export interface Computation<Input, Result> {
   readonly name: string;
   /**
    * Estimates how expensive `run` is for this input, as the number of bytes of JSON that would take as long to process.
+   * With `text`, the estimate may look into the values, and can then be lower.
    */
-  weightOf(input: Input): number;
+  weightOf(input: Input, text?: TextCodec): number;
   run(input: Input, primitives: Primitives): Outcome<Result>;
 }
 

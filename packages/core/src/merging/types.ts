@@ -204,6 +204,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    * written.
    */
   readonly parsed?: { readonly bytes: Uint8Array; readonly value: Json } | undefined;
+  /** For a write that replaces one version: the old and the new value, both without members that it has left alone. */
+  readonly narrowed?: readonly [old: Json, next: Json] | undefined;
   /**
    * Two forms of the value that the writer has read: the stored one, and the one that the client's schema showed to the
    * writer, with defaults and migrations applied. A function that infers both may be given instead. What the schema has

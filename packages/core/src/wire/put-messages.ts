@@ -51,7 +51,7 @@ export const NO_CHANGES = new Uint8Array();
  * write again with the state.
  *
  * The flag also allows the response to leave the written value out of the key's new state (`PutDone.after`), since the
- * client has that value.
+ * client has that value. A patch has read nothing, and has the flag if its caller declines the result.
  */
 export const READ_ON_REQUEST = "on-request";
 

@@ -7,6 +7,7 @@ import {
   parsePatch,
   patchRulesProblem,
   peekContext,
+  READ_ON_REQUEST,
   recordOfRepeat,
   saveIdOf,
   type MergeVersion,
@@ -45,7 +46,7 @@ import { inTime, type Deadline } from "../../base/waits/deadline.js";
 import { asBase, followedBy } from "./bases.js";
 import { checkDecision, storedAnswers, type Answered } from "./checked-answers.js";
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
-import type { DecideOptions, Document, SaveOptions } from "../../options/documents.js";
+import type { DecideOptions, Document, DocumentPatchOptions, SaveOptions } from "../../options/documents.js";
 import { deleting } from "../../calls/own-deletes.js";
 import { inDoubt, type DocumentSteps, type Edit } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
@@ -92,13 +93,17 @@ export class Editing<T> {
     }
   }
 
-  async patch(asked: unknown, options: PatchOptions, lines: UpdateLines): Promise<Document<T>> {
+  async patch(
+    asked: unknown,
+    options: DocumentPatchOptions<boolean>,
+    lines: UpdateLines,
+  ): Promise<Document<T> | undefined> {
     const { steps, key, deadline } = this;
     const patch = patchBody(steps.codec, asked, options.mergePatch);
     const given = inTime(steps.initial?.(), deadline);
     const initial = given instanceof Promise ? await given : given;
     const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type, initial: initial?.bytes } as const;
-    if (!this.#hasSchema) return standing(await this.#write(edit, options));
+    if (!this.#hasSchema) return this.#writePatch(edit, options);
     const read = await this.#read(options);
     const parsed = parsePatch(patch.type, strictText.decode(patch.bytes));
     const problem = parsed.ok
@@ -116,7 +121,10 @@ export class Editing<T> {
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
       const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
-      return lines.update(patchAsUpdate<T, Document<T>>(steps, requests, { key, patch, options }, deadline));
+      const updated = await lines.update(
+        patchAsUpdate<T, Document<T>>(steps, requests, { key, patch, options }, deadline),
+      );
+      return options.returning === false ? undefined : updated;
     }
     const { r, w, sloppy, idempotencyKey } = options;
     const storeStart = async (start: Typed): Promise<unknown> => {
@@ -130,7 +138,7 @@ export class Editing<T> {
         ? patch.bytes
         : await preparePatch(steps, key, { patch, old: old ?? first, idempotencyKey, storeStart }, deadline);
     const sent = { ...edit, bytes, initial: first?.bytes, only: old?.only };
-    return standing(await this.#write(sent, options));
+    return this.#writePatch(sent, options);
   }
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
@@ -304,6 +312,13 @@ export class Editing<T> {
    * then has no value. So the caller has seen every version that the returned context covers, and a later write with
    * that context replaces nothing unseen.
    */
+  async #writePatch(edit: Edit, options: DocumentPatchOptions<boolean>): Promise<Document<T> | undefined> {
+    if (options.returning !== false) return standing(await this.#write(edit, options));
+    const { trace } = await this.steps.write(this.key, { ...edit, read: READ_ON_REQUEST }, options, this.deadline);
+    tell(options, trace);
+    return undefined;
+  }
+
   async #write(edit: Edit, options: PutOptions): Promise<Document<T> | undefined> {
     const { steps, key, deadline } = this;
     const { after, trace } = await steps.write(key, edit, options, deadline);

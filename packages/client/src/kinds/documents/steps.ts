@@ -152,6 +152,8 @@ export class DocumentSteps<T> implements Target<T> {
     };
     writing.mayGrow = deadline.mayGrow;
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
+    // A patch whose caller has declined the result gets a single version without its value.
+    if (read === READ_ON_REQUEST && action === "patch" && done.after.siblings.length <= 1) return done;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     if (done.after.siblings.length > 1) done = { ...done, siblings: await this.writeBack(key, done.after, deadline) };
     const context = contextText(done.context);

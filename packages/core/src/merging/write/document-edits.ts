@@ -41,7 +41,16 @@ import { recordOfLineage } from "../record/fitting.js";
 import type { Lineage } from "../record/record.js";
 import { isOvertaken } from "./overtaken.js";
 import { recordOfForgottenRead, unreachedRead } from "./forgotten-reads.js";
-import { initialOfPatch, meaningOfPatch, patched } from "./patching.js";
+import {
+  initialOfPatch,
+  meaningOfPatch,
+  onlyValue,
+  patched,
+  spliced,
+  weightOfPatching,
+  type SentPatch,
+  type ValuePatching,
+} from "./patching.js";
 import { CANDIDATES_MAX } from "../record/carried.js";
 import { changesOfWrite } from "../record/earlier-values.js";
 import { coversAll } from "../record/marks.js";
@@ -122,14 +131,14 @@ const OTHER_BASE = fail(
 
 export const EDIT_DOCUMENT: Computation<Input, Made> = {
   name: "write of a document",
-  weightOf(input) {
+  weightOf(input, text) {
     const { argument, versions, seen, attempt } = input;
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
     const before = (argument.initial?.length ?? 0) + (argument.start?.length ?? 0);
     const edited = argument.base === undefined ? 0 : 2 * argument.base.length + weightOfVersions(versions);
-    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + before;
-    return own + edited + weightOfVersions([...versions, ...read]);
+    if (argument.action === "patch") return before + weightOfPatching(patchOf(argument), input, text);
+    return argument.value.length + before + edited + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {
     if (input.attempt === "done") return ok({ versions: [], keepsContext: wasMergedIntoAnother(input) });
@@ -144,6 +153,10 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     return made.ok ? ok({ versions: made.value, mayDiscard, keepsContext: editor.keepsContext }) : made;
   },
 };
+
+function patchOf({ contentType, value }: DocumentEdit): SentPatch {
+  return { type: contentType as PatchType, bytes: value };
+}
 
 /** Whether the key's history keeps the conflicting values that this kind of write discards. */
 function isKeptInHistory({ action }: DocumentEdit): boolean {
@@ -284,14 +297,20 @@ class Editor {
 
   patch(): Versions {
     const { argument, versions, demands } = this.input;
+    const patch = patchOf(argument);
+    const patchingOf = (old: ValuePatching["old"]): ValuePatching => {
+      const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
+      return { patch, old, valueBytesMax, demands };
+    };
     const base = this.#baseOf(versions);
+    const changed = spliced(patchingOf(onlyValue(versions)), this.input.rules, this.primitives);
+    if (changed?.ok === false) return changed;
+    if (changed !== undefined) return ok(this.#rewrite(base, changed.value, { narrowed: changed.value.narrowed }));
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
     const old = initial.value ?? this.#show(base.versions);
     if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
-    const patch = { type: argument.contentType as PatchType, bytes: argument.value };
-    const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
-    const result = patched({ patch, old, valueBytesMax, demands }, old?.value, this.primitives, !initial.value);
+    const result = patched(patchingOf(old), old?.value, this.primitives, !initial.value);
     if (!result.ok) return result;
     const meaning = old && base.versions.length > 1 ? meaningOfPatch(patch, old.value, this.#options.text) : undefined;
     const first = old === undefined ? initialOfPatch(patch, this.#options.text) : initial.value?.value;
@@ -665,7 +684,7 @@ class Editor {
       purpose: PURPOSES[argument.action],
       hasHistory,
     };
-    return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
+    return besideConflicts(versions, written, rules, Object.assign(how, options)).map((each) => ({
       value: each.value,
       contentType: each.contentType,
       changes: each.changes,

@@ -10,12 +10,14 @@
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { valueAt } from "../values/answers.js";
-import { parseJson, printJson, printJsonWithin, sameJson, type Json } from "../values/json.js";
+import { parseJson, printJson, printJsonWithin, sameJson, type Json, type JsonObject } from "../values/json.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { startAmong } from "./derived.js";
+import { Excerpt } from "./excerpt.js";
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeVersions } from "../read/merge.js";
 import {
@@ -31,17 +33,18 @@ import {
 } from "../values/patch.js";
 import type { PathStep } from "../values/paths.js";
 import { recordChanges } from "./recording.js";
-import type { MergeRules } from "../values/rules.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { Merge, OpenPath, RecordOptions } from "../types.js";
 import type { CausalContext } from "../../versions/context.js";
 import { recordOfForgottenRead } from "./forgotten-reads.js";
 import type { Meaning } from "./question-writes.js";
 import { bytesOfText } from "../record/contents.js";
-import { checkJson, type Demands } from "./value-check.js";
+import { checkJson, type Demands, type Written } from "./value-check.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
 /**
- * A patch as it was received. It stays unparsed while it is queued, because parsing can multiply its memory by thirty.
+ * A patch as it was received. A large one stays unparsed while it is queued, because parsing can multiply its memory by
+ * thirty.
  */
 export interface SentPatch {
   readonly type: PatchType;
@@ -58,6 +61,16 @@ interface Typed {
   readonly contentType: string;
 }
 
+/** A patched value. After a splice, `narrowed` has what the patch names, for the change record. */
+export interface Patched extends Typed, Pick<RecordOptions, "narrowed"> {}
+
+const JSON_TYPE = "application/json";
+const NO_RULES = {};
+/** Patches up to this size are parsed once, when they are checked. */
+const KEPT_PARSED_BYTES_MAX = 1_024;
+const keptParsed = new WeakMap<Uint8Array, Patch>();
+/** Passing over stored bytes and copying them is about this many times as fast as parsing, printing and comparing them. */
+const SPLICE_SPEEDUP = 8;
 const PATHS_NAMED_MAX = 5;
 const REASON_CHARS_MAX = 1_000;
 
@@ -67,6 +80,45 @@ const REASON_CHARS_MAX = 1_000;
  */
 function weightOfPatch({ bytes }: SentPatch): number {
   return 4 * bytes.length;
+}
+
+/** What the patch needs of the value `old`, unless that is all of it. A schema, for one, is checked on the whole. */
+function excerptOf({ patch, old, demands }: ValuePatching, rules: MergeRules, text: TextCodec): Excerpt | undefined {
+  if (old?.contentType !== JSON_TYPE || demands?.schema !== undefined) return undefined;
+  const read = parsed(patch, text);
+  return read.ok ? Excerpt.of(old.bytes, read.value, RulesAt.root(rules), text) : undefined;
+}
+
+/** Applies the patch by a splice. Undefined if `old` must be parsed as a whole, and given to {@link patched}. */
+export function spliced(
+  patching: ValuePatching,
+  rules: MergeRules,
+  primitives: Primitives,
+): Outcome<Patched> | undefined {
+  const excerpt = excerptOf(patching, rules, primitives.text);
+  return excerpt && patched(patching, excerpt, primitives);
+}
+
+/** The key's value, if it has only one version, and so needs no merge. */
+export function onlyValue(versions: readonly Sibling[]): Typed | undefined {
+  const only = versions.length === 1 ? versions[0] : undefined;
+  return only === undefined || only.deleted ? undefined : { bytes: only.value, contentType: only.contentType };
+}
+
+/**
+ * Estimates the cost of patching these versions. Finding the excerpt takes time itself, so that is only done where a
+ * splice would save the way to a worker process.
+ */
+export function weightOfPatching(
+  patch: SentPatch,
+  { versions, rules, demands, valueBytesMax }: FunctionInput<unknown>,
+  text: TextCodec | undefined,
+): number {
+  const whole = weightOfPatch(patch) + weightOfVersions(versions);
+  const least = weightOfPatch(patch) + weightOfVersions(versions) / SPLICE_SPEEDUP;
+  if (text === undefined || whole <= limits.inlineWorkBytesMax || least > limits.inlineWorkBytesMax) return whole;
+  const excerpt = excerptOf({ patch, old: onlyValue(versions), demands, valueBytesMax }, rules, text);
+  return excerpt === undefined ? whole : Math.min(whole, least + excerpt.weight);
 }
 
 /** Validates a patch. If `bucket` is given, it must also have the merge rules that the patch's operations need. */
@@ -99,6 +151,8 @@ export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
     const { old } = input;
     const { text } = primitives;
     if (old === undefined) return patched(input, undefined, primitives);
+    const changed = spliced(input, input.demands?.rules ?? NO_RULES, primitives);
+    if (changed !== undefined) return changed.ok ? ok({ bytes: changed.value.bytes, contentType: JSON_TYPE }) : changed;
     const value = isUtf8(text, old.bytes) ? parseJson(text.decode(old.bytes, 0, old.bytes.length)) : undefined;
     return value?.ok === true ? patched(input, value.value, primitives) : notJson(old);
   },
@@ -119,8 +173,8 @@ export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresA
  */
 export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   name: "merge and patch",
-  weightOf: ({ argument, attempt, versions }) =>
-    (attempt === "done" ? 0 : weightOfPatch(argument.patch)) + weightOfVersions(versions),
+  weightOf: (input, text) =>
+    input.attempt === "done" ? weightOfVersions(input.versions) : weightOfPatching(input.argument.patch, input, text),
   run(input, primitives) {
     const { text, keyedHash, mergeText } = primitives;
     const { argument, rules, valueBytesMax, demands } = input;
@@ -135,7 +189,21 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
       writeId,
       isSettled,
       purpose: "assign",
+      initial: undefined,
+      narrowed: undefined,
     } as const;
+    const made = ({ bytes: value, contentType, narrowed }: Patched, initial?: Json): Outcome<Made> => {
+      const read = initial === undefined ? versions : input.versions;
+      const changes = recordChanges(read, { value, contentType }, rules, { ...options, initial, narrowed });
+      const { ttlSeconds, expiresAtMs } = keptExpiry(input, argument);
+      return ok({
+        versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
+        result: value,
+      });
+    };
+    const only = input.attempt === "done" ? undefined : onlyValue(input.versions);
+    const changed = spliced({ patch: argument.patch, old: only, valueBytesMax, demands }, rules, primitives);
+    if (changed !== undefined) return changed.ok ? made(changed.value) : changed;
     const merge = versions.length === 0 ? undefined : mergeVersions(input.versions, rules, options);
     const json = merge?.kind === "json" ? merge : undefined;
     const old = json?.bytes && { bytes: json.bytes, contentType: json.contentType };
@@ -148,17 +216,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
     if (merge !== undefined && json === undefined) return notJson(merge);
     const result = patched({ patch: argument.patch, old, valueBytesMax, demands }, merge?.value, primitives);
     if (!result.ok) return result;
-    const { bytes: value, contentType } = result.value;
-    const initial = merge === undefined ? initialOfPatch(argument.patch, text) : undefined;
-    const changes =
-      initial === undefined
-        ? recordChanges(versions, { value, contentType }, rules, options)
-        : recordChanges(input.versions, { value, contentType }, rules, { ...options, initial });
-    const { ttlSeconds, expiresAtMs } = keptExpiry(input, argument);
-    return ok({
-      versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
-      result: value,
-    });
+    return made(result.value, merge === undefined ? initialOfPatch(argument.patch, text) : undefined);
   },
 };
 
@@ -209,8 +267,11 @@ export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
 };
 
 function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
+  const kept = keptParsed.get(bytes);
+  if (kept?.type === type) return ok(kept);
   if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");
   const read = parsePatch(type, text.decode(bytes, 0, bytes.length));
+  if (read.ok && bytes.length <= KEPT_PARSED_BYTES_MAX) keptParsed.set(bytes, read.patch);
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
 }
 
@@ -238,36 +299,45 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
   return { decides, isRelative };
 }
 
-/** Applies the patch to `value`, and prints the result with the indentation and the line endings of `old`. */
+/**
+ * Applies the patch to `parsedOld`, which is the value of `old` or an excerpt of it. The result keeps the indentation
+ * and the line endings of `old`.
+ */
 export function patched(
   { patch, old, valueBytesMax, demands }: ValuePatching,
-  value: Json | undefined,
+  parsedOld: Json | Excerpt | undefined,
   primitives: Primitives,
   isStored = old !== undefined,
-): Outcome<Typed> {
+): Outcome<Patched> {
   const { text } = primitives;
+  const excerpt = parsedOld instanceof Excerpt ? parsedOld : undefined;
+  const value = parsedOld instanceof Excerpt ? parsedOld.value : parsedOld;
   const read = parsed(patch, text);
   if (!read.ok) return read;
   const problem = replacementProblem(read.value, value);
   if (problem !== undefined) return fail("bad-parameter", problem);
   const result = applyPatch(value, read.value);
   if (!result.ok) return fail("unpatchable", abridged(result.reason, REASON_CHARS_MAX));
-  const json = printJsonWithin(valueBytesMax, result.value, old && text.decode(old.bytes, 0, old.bytes.length));
-  const bytes = json === undefined ? undefined : bytesOfText(json, text);
-  if (bytes === undefined || bytes.length > valueBytesMax)
+  const next = result.value;
+  const like = excerpt === undefined && old !== undefined ? text.decode(old.bytes, 0, old.bytes.length) : "";
+  // The placeholders of an excerpt can be longer than the members that they stand for.
+  const source = printJsonWithin(excerpt === undefined ? valueBytesMax : Infinity, next, like);
+  const bytes = source === undefined ? undefined : (excerpt?.spliced(next as JsonObject) ?? bytesOfText(source, text));
+  if (source === undefined || bytes === undefined || bytes.length > valueBytesMax)
     return fail(
       "too-large",
       `the patched value, indented like the old one, would be above the limit of ${valueBytesMax} bytes`,
     );
-  const found = () => (isStored && old ? [{ value: old.bytes, contentType: old.contentType }] : []);
-  const checked = demands && checkJson({ value: result.value, source: json as string }, demands, primitives, found);
+  const found = (): Written[] => {
+    if (excerpt !== undefined) return [{ value: bytesOfText(printJson(excerpt.value), text), contentType: JSON_TYPE }];
+    return isStored && old ? [{ value: old.bytes, contentType: old.contentType }] : [];
+  };
+  const checked = demands && checkJson({ value: next, source }, demands, primitives, found);
   if (checked?.ok === false) return checked;
   // The result always gets a JSON content type, even if the old value was stored as text or bytes. A patch can produce
   // a bare number, which would otherwise not be recognized as JSON.
-  return ok({
-    bytes,
-    contentType: old !== undefined && /json/i.test(old.contentType) ? old.contentType : "application/json",
-  });
+  const contentType = old !== undefined && /json/i.test(old.contentType) ? old.contentType : JSON_TYPE;
+  return ok({ bytes, contentType, narrowed: excerpt && [excerpt.value, next] });
 }
 
 function notJson({ contentType }: Pick<Typed, "contentType">): Outcome<never> {

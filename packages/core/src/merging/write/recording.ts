@@ -141,12 +141,11 @@ function changedRecord(
   let lineage = record === undefined ? CREATED : lineageIn(record);
   const parsed = options.parsed?.bytes === written.value ? options.parsed.value : undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
-  const few =
+  const mayNarrow =
     only?.contentType === "application/json" &&
     written.contentType === only.contentType &&
-    typeof options.start !== "object"
-      ? narrowed(only.value, written.value, trail, record, parsed)
-      : undefined;
+    typeof options.start !== "object";
+  const few = mayNarrow ? (options.narrowed ?? narrowed(only.value, written.value, trail, record, parsed)) : undefined;
   if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
     return record && { root: record, lineage };
   const known = few === undefined ? parsed : few[1];

@@ -96,11 +96,12 @@ export function startDocument(
 /**
  * The response to a write of a document contains the key's new state. To save bytes, this empties the value in it, if
  * the state's only version has exactly the value that the client has just sent. No document is empty, so the client
- * knows to put its own value back in.
+ * knows to put its own value back in. After a patch it is emptied in any case: the caller has declined the result.
  */
-function withoutValue(states: Rounds["node"]["states"], got: Got, { value }: DocumentEdit): Got {
+function withoutValue(states: Rounds["node"]["states"], got: Got, { action, value }: DocumentEdit): Got {
   const state = got.body.length === 0 ? undefined : states.decode(got.body);
   const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;
-  if (state === undefined || own === undefined || !equalBytes(own.value, value)) return got;
+  if (state === undefined || own === undefined || own.deleted) return got;
+  if (action !== "patch" && !equalBytes(own.value, value)) return got;
   return { ...got, body: states.encode({ siblings: [{ ...own, value: NO_VALUE }], vector: state.vector }) };
 }

@@ -304,7 +304,12 @@ export class Rounds {
     replica.hold(request.key, (held, release) => {
       try {
         const input = roundOn(held).inputOf(waiting);
-        if (waiting.isGivenUp || !input.ok || !isOffloaded(primitives, computation.weightOf(input.value))) return;
+        if (
+          waiting.isGivenUp ||
+          !input.ok ||
+          !isOffloaded(primitives, computation.weightOf(input.value, primitives.text))
+        )
+          return;
         waiting.stopWork = compute(primitives, computation, input.value, (outcome) => {
           waiting.stopWork = undefined;
           if (outcome.ok) reviveContexts(outcome.value);

@@ -23,6 +23,14 @@ export function answerWrite(exchange: Exchange, done: PutDone, questions?: numbe
 }
 
 /**
+ * Responds to a patch whose caller has declined the result. The response has no context or version, because a write with
+ * either would replace changes that its caller has never seen.
+ */
+export function answerMinimal(exchange: Exchange): void {
+  exchange.send(204, { "Preference-Applied": "return=minimal" }, undefined);
+}
+
+/**
  * Responds to a write with `explain=true`, which asks for a trace of the replicas that were contacted. The trace needs
  * a body, so the status is 200 even for a PUT or a DELETE, which otherwise get 204.
  */

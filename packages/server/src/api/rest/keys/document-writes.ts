@@ -10,7 +10,7 @@ import { jsonPieces } from "../../../values/json-pieces.js";
 import { asked, NodeFailure } from "../../../base/node-failure.js";
 import type { RestContext, Exchange } from "../exchange.js";
 import { ProblemError, type Problem } from "../problem.js";
-import { answerWrite, causalHeaders, writtenHeaders } from "./answers.js";
+import { answerMinimal, answerWrite, causalHeaders, writtenHeaders } from "./answers.js";
 import { ENVELOPE_TYPE, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
 import { problemOfWrite, reading, writing, type Write, type Written } from "./key-calls.js";
 import { mergedEnvelope, mergedFields, type MergedRead } from "./merge-document.js";
@@ -151,6 +151,7 @@ export async function questionsAfter(api: RestContext, bucket: string, done: Put
  */
 async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
   const { api, request } = exchange;
+  if (document?.action === "patch" && document.read !== undefined) return answerMinimal(exchange);
   const asEnvelope = wantsEnvelope(request.headers.accept);
   if (!asEnvelope && (document?.action === "put" || document?.action === "update"))
     return answerWrite(exchange, done, await questionsAfter(api, names.bucket, done));

@@ -1,9 +1,17 @@
 /** One key over HTTP: GET, HEAD, PUT, PATCH and DELETE on `/v1/kv/:bucket/:key` (Dynamo §4.3). */
-import { documentBytesMax, isRegister, NO_VERSIONS, patchTypes, purgeOfCollectionText, shownNames } from "@kvorum/core";
+import {
+  documentBytesMax,
+  isRegister,
+  NO_VERSIONS,
+  patchTypes,
+  READ_ON_REQUEST,
+  purgeOfCollectionText,
+  shownNames,
+} from "@kvorum/core";
 import type { Got, KeyNames, PutDone } from "@kvorum/core";
 import { guessedType } from "../../../values/content-type.js";
 import { readBody } from "../../../network/http/body.js";
-import { answerRead, answerWrite } from "./answers.js";
+import { answerMinimal, answerRead, answerWrite } from "./answers.js";
 import { conditionsOf } from "./conditions.js";
 import { DECISION_TYPE, documentPut, putBytesMax, refuseSave, submitDocument } from "./document-writes.js";
 import { wantsEnvelope } from "./envelope.js";
@@ -15,6 +23,7 @@ import type { Target } from "../target.js";
 import {
   changesOf,
   contentTypeOf,
+  declinesResult,
   expiryOf,
   mediaTypeOf,
   refuseContext,
@@ -82,10 +91,12 @@ export function patch(exchange: Exchange, target: Target): void {
       document: { action: "decide", r },
       ...expiry,
     });
+  const isMinimal = declinesResult(headers) && !write.quorum.explain;
+  const read = isMinimal ? READ_ON_REQUEST : undefined;
   if (siblings === "document")
-    return readDocument(exchange, write, { contentType, document: { action: "patch", r }, ...expiry });
+    return readDocument(exchange, write, { contentType, document: { action: "patch", r, read }, ...expiry });
   readBody(exchange, exchange.api.limits.valueBytesMax, (value) =>
-    submit(exchange, write, { value, contentType, patch: { r }, ...expiry }),
+    submit(exchange, write, { value, contentType, patch: { r }, ...expiry }, isMinimal ? answerMinimal : answerWrite),
   );
 }
 
@@ -147,6 +158,6 @@ function writeOf(exchange: Exchange, target: Target): NamedWrite {
   return { names, bucket, id, headers, conditions: conditionsOf(request.headers), quorum };
 }
 
-function submit(exchange: Exchange, write: Write, what: Written): void {
-  exchange.ask<PutDone>(writing(exchange, write, what), (done) => answerWrite(exchange, done));
+function submit(exchange: Exchange, write: Write, what: Written, answer = answerWrite): void {
+  exchange.ask<PutDone>(writing(exchange, write, what), (done) => answer(exchange, done));
 }

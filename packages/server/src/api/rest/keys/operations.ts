@@ -158,7 +158,10 @@ export const keyOperations: readonly HttpOperation[] = [
         headers: { ...written, "Kvorum-Expires": parameters.expiresHeader },
         content: { "application/json": { schema: {} }, ...envelope },
       },
-      "204": { description: "The resolution deleted the document", headers: written },
+      "204": {
+        description: "The caller has declined the new value, or the resolution deleted the document",
+        headers: written,
+      },
       ...problems(
         ...read,
         ...conditional,

@@ -90,6 +90,11 @@ export function mediaTypeOf(headers: IncomingHttpHeaders): string {
  * the current value, but their client might expect the context to act as a condition. This is not called for a PATCH
  * that resolves conflicts.
  */
+/** Whether the caller of a PATCH declines the new value (RFC 7240). */
+export function declinesResult({ prefer }: IncomingHttpHeaders): boolean {
+  return prefer !== undefined && /\breturn="?minimal\b/i.test(String(prefer));
+}
+
 export function refuseContext(headers: IncomingHttpHeaders): void {
   if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
   throw new ProblemError("bad-parameter", "a PATCH changes the current value, and takes no Kvorum-Context");

@@ -361,6 +361,12 @@ export const patchHeaders: readonly Parameter[] = [
       "The time to live, as for PUT. If you omit it, an existing value keeps its expiry, and a new value gets the " +
       "bucket's TTL",
   },
+  {
+    name: "Prefer",
+    in: "header",
+    description: "With return=minimal, a patch responds with 204, and without the new value or its context",
+    schema: { type: "string" },
+  },
 ];
 
 export const changes: Parameter = {
