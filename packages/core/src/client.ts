@@ -35,7 +35,7 @@ export * from "./merging/values/json.js";
 export { mergeVersions } from "./merging/read/merge.js";
 export { editsObject, objectsRecreatedSince, Recreations } from "./merging/read/recreations.js";
 export * from "./merging/values/patch.js";
-export { PATCH_VALUE } from "./merging/write/patching.js";
+export { patchedAsWhole } from "./merging/write/patching.js";
 export { stepTo, takeApart } from "./merging/values/shapes.js";
 export { hasReceipt, withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";

@@ -33,7 +33,7 @@ export function compute<Input, Result>(
   input: Input,
   done: (outcome: Outcome<Result>) => void,
 ): (() => void) | undefined {
-  if (isOffloaded(primitives, computation.weightOf(input, primitives.text)))
+  if (isOffloaded(primitives, computation.weightOf(input, primitives)))
     return primitives.offload?.(computation, input, done);
   done(computedHere(primitives, computation, input));
   return undefined;

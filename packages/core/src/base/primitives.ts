@@ -43,6 +43,8 @@ export interface Primitives {
    * all computations run synchronously.
    */
   readonly offload?: Offload | undefined;
+  /** Whether the node has memory for a client's request of so many bytes. Without it, the node always has. */
+  readonly admits?: ((bytes: number) => boolean) | undefined;
   /** Without it, each reader of a state merges that state itself. */
   readonly keptMerges?: MergeCache | undefined;
   /** Without it, no bucket can get a schema. */
@@ -63,9 +65,9 @@ export interface Computation<Input, Result> {
   readonly name: string;
   /**
    * Estimates how expensive `run` is for this input, as the number of bytes of JSON that would take as long to process.
-   * With `text`, the estimate may look into the values, and can then be lower.
+   * With `primitives`, the estimate may look into the values, and can then be lower.
    */
-  weightOf(input: Input, text?: TextCodec): number;
+  weightOf(input: Input, primitives?: Primitives): number;
   run(input: Input, primitives: Primitives): Outcome<Result>;
 }
 

@@ -126,7 +126,7 @@ it("a small change of a large value is light work, and a change of its large par
   const weightOf = (body: string, schema?: string): number => {
     const argument = { patch: { type: KVORUM_PATCH_TYPE, bytes: bytesOf(body) } };
     const input = { argument, versions: key.read().versions, rules: {}, demands: { rules: {}, schema } };
-    return PATCH_VERSIONS.weightOf(input as never, hashing.text);
+    return PATCH_VERSIONS.weightOf(input as never, hashing);
   };
   expect(weightOf('{"set":{"/status":"paid"}}')).toBeLessThan(limits.inlineWorkBytesMax);
   expect(weightOf('{"set":{"/status":"paid"}}', "{}")).toBeGreaterThan(limits.inlineWorkBytesMax);

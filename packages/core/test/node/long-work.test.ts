@@ -9,7 +9,8 @@ import { testPrimitives } from "../primitives.js";
 import { TestCluster } from "./cluster.js";
 import { AS_PATCH, codeOf, INCREMENT, tag, valueOf } from "./consensus/register-cluster.js";
 
-const LARGE = `{"pad":"${"x".repeat(70_000)}","n":0}`;
+/** It is indented, so a patch must parse all of it. */
+const LARGE = JSON.stringify({ pad: "x".repeat(70_000), n: 0 }, undefined, 2);
 const JSON_TYPE = { contentType: "application/json" };
 
 function setUp(consistency: "consistent" | "available", members = 4, limits = {}) {
@@ -72,6 +73,12 @@ describe.each(["consistent", "available"] as const)("a large %s value", (consist
     Object.assign(worker, { throws: false, takesMs: 1 });
     expect(increment().n).toBe(1);
   });
+});
+
+it("a small change of a large compact value needs no worker", () => {
+  const { worker, put, increment } = setUp("available");
+  put(JSON.stringify(JSON.parse(LARGE)));
+  expect([increment().n, worker.runs]).toEqual([1, 0]);
 });
 
 it("a put that replaces large siblings gets its record from elsewhere, or goes on without one", () => {

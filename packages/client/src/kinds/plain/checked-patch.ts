@@ -10,7 +10,7 @@ import {
   isJsonObject,
   MERGE_PATCH_TYPE,
   parsePatch,
-  PATCH_VALUE,
+  patchedAsWhole,
   pointerOf,
   printJson,
   sharedLimits,
@@ -312,7 +312,7 @@ function partsOf(patch: PatchBody): ParsedPatch {
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {
-  return PATCH_VALUE.run({ patch, old, valueBytesMax: sharedLimits.clientFrameBytesMax }, {
+  return patchedAsWhole({ patch, old, valueBytesMax: sharedLimits.clientFrameBytesMax }, {
     text: nodeText,
   } as Primitives);
 }

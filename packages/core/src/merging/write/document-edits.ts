@@ -131,13 +131,13 @@ const OTHER_BASE = fail(
 
 export const EDIT_DOCUMENT: Computation<Input, Made> = {
   name: "write of a document",
-  weightOf(input, text) {
+  weightOf(input, primitives) {
     const { argument, versions, seen, attempt } = input;
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
     const before = (argument.initial?.length ?? 0) + (argument.start?.length ?? 0);
     const edited = argument.base === undefined ? 0 : 2 * argument.base.length + weightOfVersions(versions);
-    if (argument.action === "patch") return before + weightOfPatching(patchOf(argument), input, text);
+    if (argument.action === "patch") return before + weightOfPatching(patchOf(argument), input, primitives);
     return argument.value.length + before + edited + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {

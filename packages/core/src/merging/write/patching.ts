@@ -96,7 +96,7 @@ export function spliced(
   primitives: Primitives,
 ): Outcome<Patched> | undefined {
   const excerpt = excerptOf(patching, rules, primitives.text);
-  return excerpt && patched(patching, excerpt, primitives);
+  return excerpt && patched(patching, excerpt.value, primitives, true, excerpt);
 }
 
 /** The key's value, if it has only one version, and so needs no merge. */
@@ -107,18 +107,20 @@ export function onlyValue(versions: readonly Sibling[]): Typed | undefined {
 
 /**
  * Estimates the cost of patching these versions. Finding the excerpt takes time itself, so that is only done where a
- * splice would save the way to a worker process.
+ * splice would save the way to a worker process. A node that is short of memory takes that way, which refuses the patch (I1571).
  */
 export function weightOfPatching(
   patch: SentPatch,
   { versions, rules, demands, valueBytesMax }: FunctionInput<unknown>,
-  text: TextCodec | undefined,
+  primitives: Primitives | undefined,
 ): number {
   const whole = weightOfPatch(patch) + weightOfVersions(versions);
   const least = weightOfPatch(patch) + weightOfVersions(versions) / SPLICE_SPEEDUP;
-  if (text === undefined || whole <= limits.inlineWorkBytesMax || least > limits.inlineWorkBytesMax) return whole;
-  const excerpt = excerptOf({ patch, old: onlyValue(versions), demands, valueBytesMax }, rules, text);
-  return excerpt === undefined ? whole : Math.min(whole, least + excerpt.weight);
+  if (primitives === undefined || whole <= limits.inlineWorkBytesMax || least > limits.inlineWorkBytesMax) return whole;
+  const excerpt = excerptOf({ patch, old: onlyValue(versions), demands, valueBytesMax }, rules, primitives.text);
+  return excerpt === undefined || primitives.admits?.(whole) === false
+    ? whole
+    : Math.min(whole, least + excerpt.weight);
 }
 
 /** Validates a patch. If `bucket` is given, it must also have the merge rules that the patch's operations need. */
@@ -147,16 +149,18 @@ export interface ValuePatching {
 export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   name: "patch",
   weightOf: ({ patch, old }) => weightOfPatch(patch) + (old?.bytes.length ?? 0),
-  run(input, primitives) {
-    const { old } = input;
-    const { text } = primitives;
-    if (old === undefined) return patched(input, undefined, primitives);
-    const changed = spliced(input, input.demands?.rules ?? NO_RULES, primitives);
-    if (changed !== undefined) return changed.ok ? ok({ bytes: changed.value.bytes, contentType: JSON_TYPE }) : changed;
-    const value = isUtf8(text, old.bytes) ? parseJson(text.decode(old.bytes, 0, old.bytes.length)) : undefined;
-    return value?.ok === true ? patched(input, value.value, primitives) : notJson(old);
-  },
+  run: (input, primitives) =>
+    spliced(input, input.demands?.rules ?? NO_RULES, primitives) ?? patchedAsWhole(input, primitives),
 };
+
+/** Parses all of `old`, and patches it. The client library calls this alone, which keeps splicing out of its bundle. */
+export function patchedAsWhole(patching: ValuePatching, primitives: Primitives): Outcome<Typed> {
+  const { old } = patching;
+  const { text } = primitives;
+  if (old === undefined) return patched(patching, undefined, primitives);
+  const value = isUtf8(text, old.bytes) ? parseJson(text.decode(old.bytes, 0, old.bytes.length)) : undefined;
+  return value?.ok === true ? patched(patching, value.value, primitives) : notJson(old);
+}
 
 /**
  * The argument for patching an eventually consistent key. Without a TTL or an expiry time, the patched value expires
@@ -173,8 +177,10 @@ export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresA
  */
 export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   name: "merge and patch",
-  weightOf: (input, text) =>
-    input.attempt === "done" ? weightOfVersions(input.versions) : weightOfPatching(input.argument.patch, input, text),
+  weightOf: (input, primitives) =>
+    input.attempt === "done"
+      ? weightOfVersions(input.versions)
+      : weightOfPatching(input.argument.patch, input, primitives),
   run(input, primitives) {
     const { text, keyedHash, mergeText } = primitives;
     const { argument, rules, valueBytesMax, demands } = input;
@@ -300,18 +306,17 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
 }
 
 /**
- * Applies the patch to `parsedOld`, which is the value of `old` or an excerpt of it. The result keeps the indentation
+ * Applies the patch to `value`, which is that of `old`, or of an `excerpt` of it. The result keeps the indentation
  * and the line endings of `old`.
  */
 export function patched(
   { patch, old, valueBytesMax, demands }: ValuePatching,
-  parsedOld: Json | Excerpt | undefined,
+  value: Json | undefined,
   primitives: Primitives,
   isStored = old !== undefined,
+  excerpt?: Excerpt,
 ): Outcome<Patched> {
   const { text } = primitives;
-  const excerpt = parsedOld instanceof Excerpt ? parsedOld : undefined;
-  const value = parsedOld instanceof Excerpt ? parsedOld.value : parsedOld;
   const read = parsed(patch, text);
   if (!read.ok) return read;
   const problem = replacementProblem(read.value, value);

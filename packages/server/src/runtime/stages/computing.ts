@@ -36,13 +36,14 @@ export function startComputing(startup: Startup, { store }: Data): Computing {
   const { config, shutdown, log, faults, memory, primitives: plainPrimitives } = startup;
   const onMistake = (op: string, error: unknown): void =>
     void faults.report("request-failed", "request failed", { op, why: error instanceof Error ? error.stack : error });
+  const admits = (bytes: number): boolean => gauge.admits(bytes);
   const workers = createWorkers({
     program: workerProgram,
     memory: memory.limits,
     primitives: { ...plainPrimitives, onMistake },
     clock: systemClock,
     log,
-    gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
+    gauge: { admits, hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
   });
   shutdown.resources.defer(() => workers.close());
   const keptMerges = new KeptMerges(plainPrimitives, memory.limits.keptMergesBytesMax, readComputations);
@@ -63,5 +64,11 @@ export function startComputing(startup: Startup, { store }: Data): Computing {
   });
   shutdown.background.defer(gauge.watch());
   const offload = sharingMerges(workers.offload, keptMerges);
-  return { workers, keptMerges, gauge, keyRoom, primitives: { ...plainPrimitives, onMistake, keptMerges, offload } };
+  return {
+    workers,
+    keptMerges,
+    gauge,
+    keyRoom,
+    primitives: { ...plainPrimitives, onMistake, keptMerges, offload, admits },
+  };
 }

@@ -53,7 +53,7 @@ export class LoneCalls {
     const state = this.#stateFor(call, found);
     const input = state && this.#inputOf(call, state, isFromQuorum);
     if (state === undefined || input === undefined) return undefined;
-    if (isOffloaded(primitives, call.function.weightOf(input, primitives.text))) return undefined;
+    if (isOffloaded(primitives, call.function.weightOf(input, primitives))) return undefined;
     const made = computedHere(primitives, call.function, input);
     if (
       !made.ok ||

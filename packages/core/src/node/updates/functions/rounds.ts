@@ -304,11 +304,7 @@ export class Rounds {
     replica.hold(request.key, (held, release) => {
       try {
         const input = roundOn(held).inputOf(waiting);
-        if (
-          waiting.isGivenUp ||
-          !input.ok ||
-          !isOffloaded(primitives, computation.weightOf(input.value, primitives.text))
-        )
+        if (waiting.isGivenUp || !input.ok || !isOffloaded(primitives, computation.weightOf(input.value, primitives)))
           return;
         waiting.stopWork = compute(primitives, computation, input.value, (outcome) => {
           waiting.stopWork = undefined;

@@ -217,7 +217,7 @@ export class VersionsRound {
     if (!asked.ok) return asked;
     const input = asked.value;
     if (ahead !== undefined && !isSameWork(ahead.input, input)) return undefined;
-    if (!this.#takes(call.function.weightOf(input, this.node.primitives.text), ahead)) return undefined;
+    if (!this.#takes(call.function.weightOf(input, this.node.primitives), ahead)) return undefined;
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
     const isRepeat = input.attempt === "done";
     const refusal = earlier.kind === "done" ? refusalIn(earlier.receipt) : undefined;
