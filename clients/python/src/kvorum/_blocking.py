@@ -46,7 +46,12 @@ class _Patch(Protocol):
 
     @overload
     def __call__(
-        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: Literal[True] = True, **options: Unpack[PatchOptions]
+        self,
+        key: str,
+        fields: Mapping[str, Any] | None = None,
+        *,
+        returning: Literal[True] = True,
+        **options: Unpack[PatchOptions],
     ) -> Document: ...
 
     @overload

@@ -193,7 +193,12 @@ class Documents(Changeable[Document]):
 
     @overload
     async def patch(
-        self, key: str, fields: Mapping[str, Any] | None = None, *, returning: Literal[True] = True, **options: Unpack[PatchOptions]
+        self,
+        key: str,
+        fields: Mapping[str, Any] | None = None,
+        *,
+        returning: Literal[True] = True,
+        **options: Unpack[PatchOptions],
     ) -> Document: ...
 
     @overload
@@ -251,7 +256,14 @@ class Documents(Changeable[Document]):
                 headers["If-Match"] = "*"
             query = {**_AS_DOCUMENT, "only": view and view.only}
             reply = await self._write(
-                call, "PATCH", key, headers, body, query=query, idempotency_key=idempotency_key, expected=(200, 204, 412)
+                call,
+                "PATCH",
+                key,
+                headers,
+                body,
+                query=query,
+                idempotency_key=idempotency_key,
+                expected=(200, 204, 412),
             )
             if reply.response.status_code != 412:
                 return await self._found(reply.json()) if returning else None
