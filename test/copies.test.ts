@@ -5,9 +5,12 @@ import { createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
+
+useProcesses("n1");
 
 const ORDER = kv("orders", "1");
 const SEPARATE = /kvorum restore \S+ --data NEW --new-cluster LABEL/;

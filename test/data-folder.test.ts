@@ -15,7 +15,7 @@ import { kvorum, type Ended } from "./support/program.js";
 import { until } from "./support/until.js";
 import { tagOf, valueOf } from "./support/values.js";
 
-useProcesses("n1", "n2");
+useProcesses();
 
 const cluster = useCluster({ flags: ["--no-read-repair", "--no-anti-entropy", "--no-hints"] });
 

@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { expectAsPromised, follow } from "./support/guide.js";
+import { useProcesses } from "./support/node-host.js";
 import { freePortBase } from "./support/node.js";
+
+useProcesses();
 
 const cluster = useCluster();
 

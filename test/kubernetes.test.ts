@@ -17,7 +17,7 @@ import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
-useProcesses("n2");
+useProcesses("kv-2");
 
 const path = (name: string): string => fileURLToPath(new URL(`../${name}`, import.meta.url));
 const cluster = useCluster({ count: 4, prefix: "kv-", flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`] });

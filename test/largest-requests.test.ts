@@ -4,6 +4,9 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv, type Envelope, type Http, type Reply } from "./support/http.js";
+import { useProcesses } from "./support/node-host.js";
+
+useProcesses("n1");
 
 const cluster = useCluster({
   count: 1,

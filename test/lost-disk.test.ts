@@ -8,7 +8,7 @@ import { kv } from "./support/http.js";
 import { useProcesses } from "./support/node-host.js";
 import { until } from "./support/until.js";
 
-useProcesses("n1", "n2");
+useProcesses();
 
 const cluster = useCluster();
 

@@ -4,8 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, json, type Kvorum } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
+import { useProcesses } from "./support/node-host.js";
 import type { KvorumNode } from "./support/node.js";
 import { LAST_RELEASE, useRelease } from "./upgrade/releases.js";
+
+useProcesses();
 
 const release = useRelease(LAST_RELEASE);
 // With shorter intervals, gossip would soon take the node for down, and nothing else would be tested.

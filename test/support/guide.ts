@@ -19,7 +19,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect } from "vitest";
 import { isLong } from "../../packages/core/test/counts.js";
-import { bin, cleanEnvironment, type ProgramOptions } from "./program.js";
+import { bin, cleanEnvironment, LARGE_COMMANDS, nodeProgram, type ProgramOptions } from "./program.js";
 import { SHORT_LIVED } from "./v8.js";
 
 /** Go compiles its libraries at the first use. */
@@ -58,10 +58,12 @@ export async function follow(
   mkdirSync(file("bin"));
   mkdirSync(file("here"));
   // The cluster of `kvorum dev` is the test's, and `kvorum resolve` alone asks a person. A node in the background ends with the shell.
+  const command = following.program ?? bin;
   program(
     file("bin/kvorum"),
-    `[ "$1" != start ] || flags="${SHORT_LIVED.join(" ")}"
-    [ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} $flags ${following.program ?? bin} "$@"`,
+    `command=${command}
+    case "$1" in ${LARGE_COMMANDS.join("|")}) command="${[...SHORT_LIVED, command === bin ? nodeProgram : command].join(" ")}" ;; esac
+    [ "$1" = dev ] || [ "$*" = resolve ] || exec setpriv --pdeathsig KILL ${process.execPath} $command "$@"`,
   );
   program(file("bin/npx"), 'exec "$@"');
   writeFileSync(file("script"), scriptOf(blocks, file("output"), file("failed"), address));

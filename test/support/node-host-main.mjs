@@ -2,11 +2,16 @@
  * A host of node-host.ts. Each connection to its socket runs one `kvorum start`. The first line from the test has the arguments and the
  * environment, and each further line is a SIGTERM. Each line to the test is a JSON list: a stream's name and its text, or "exit" and the code.
  */
-import { rmSync } from "node:fs";
+import { globSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { Readable, Writable } from "node:stream";
 import { run } from "../../packages/server/dist/bundle/main.js";
+import { tuneV8 } from "../../packages/server/dist/runtime/tune-v8.js";
+
+const [chunk] = globSync(`${import.meta.dirname}/../../packages/server/dist/bundle/run-node-*.js`);
+const { runNode } = await import(chunk);
+tuneV8(Infinity);
 
 async function serve(socket) {
   const tell = (...message) => socket.write(`${JSON.stringify(message)}\n`);
@@ -17,7 +22,7 @@ async function serve(socket) {
   const { args, env } = JSON.parse((await lines.next()).value);
   // A node also stops when its test has ended, and so has closed the connection.
   const stopRequest = lines.next().catch(() => {});
-  const code = await run(args, {
+  const io = {
     stdin: Readable.from([]),
     stdout: output("stdout"),
     stderr: output("stderr"),
@@ -27,7 +32,11 @@ async function serve(socket) {
       return () => {};
     },
     exitNow: (exit) => process.exit(exit),
-  });
+  };
+  let node;
+  const code = await run(args, io, { runNode: async (config, log) => (node = await runNode(config, log)) });
+  // The command leaves a node that has failed to the end of its process.
+  if (code !== 0) await node?.stop().catch(() => {});
   tell("exit", code);
   socket.end();
 }

@@ -9,8 +9,8 @@ import { SHORT_LIVED } from "./v8.js";
 /** The program as it is shipped. */
 export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
 /** The same code, for the commands that load a node or a store: see quick-node.ts. */
-const nodeProgram = process.env["KVORUM_TEST_QUICK_NODE"] ?? bin;
-const LARGE_COMMANDS = ["start", "backup", "restore", "check"];
+export const nodeProgram = process.env["KVORUM_TEST_QUICK_NODE"] ?? bin;
+export const LARGE_COMMANDS = ["start", "backup", "restore", "check"];
 const RUN_DEADLINE_MS = 60_000;
 
 /** With setpriv, the kernel ends a child also if this process is killed. `npm test` does without it. */

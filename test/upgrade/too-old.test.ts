@@ -162,10 +162,15 @@ describe(`two linked sites of ${REFUSED_RELEASE}, of which one is upgraded`, () 
     const { connect } = await clientOf(release);
     for (const seed of [peer, http.url]) {
       const write = async (): Promise<void> => {
-        await using kv = await connect([seed], { timeout: 60_000 });
+        await using kv = await connect([seed], { timeout: 1_000 });
         await kv.documents("b").put("k", { n: 1 });
       };
-      await expect(write(), seed).rejects.toThrow(STEP);
+      // That client tries again until its timeout. On a busy machine, a short one can end before the first refusal.
+      await until(`${seed} has refused`, () =>
+        expect(write())
+          .rejects.toThrow(STEP)
+          .then(() => true),
+      );
     }
     expect((await http.get("/v1/kv/b/k")).status).toBe(404);
   });

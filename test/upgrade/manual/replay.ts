@@ -1,6 +1,7 @@
 /** Runs the kept pages of a manual on one build, and records how each command ends. */
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isLong } from "../../../packages/core/test/counts.js";
 import { follow } from "../../support/guide.js";
 import type { KeptPage } from "./kept-pages.js";
 
@@ -33,6 +34,7 @@ const keptAlive = (code: string): string =>
 export const envOf = ({ folder }: Build): Record<string, string> => ({
   XDG_STATE_HOME: join(folder, "state"),
   AWS_EC2_METADATA_DISABLED: "true",
+  ...(!isLong && { KVORUM_PARTITIONS: "64" }),
 });
 
 /** `portBase` stands for the port 7400, here and in the outcomes. */
