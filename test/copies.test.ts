@@ -32,11 +32,11 @@ async function copiesOf(production: Cluster): Promise<[KvorumNode, KvorumNode, K
   }
   const seeds = [...copies, ...production.nodes].map(({ peer }) => peer);
   for (const copy of copies) copy.options = { ...copy.options, seeds };
-  onTestFinished(async () => void (await all(copies, "kill")));
+  onTestFinished(async () => void (await all(copies, "discard")));
   return copies as [KvorumNode, KvorumNode, KvorumNode];
 }
 
-const all = (nodes: readonly KvorumNode[], step: "start" | "stop" | "kill"): Promise<unknown> =>
+const all = (nodes: readonly KvorumNode[], step: "start" | "stop" | "discard"): Promise<unknown> =>
   Promise.all(nodes.map((node) => node[step]()));
 
 /** The refusal may come just after the node has reported that it is ready. */
