@@ -149,8 +149,11 @@ export interface ValuePatching {
 export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   name: "patch",
   weightOf: ({ patch, old }) => weightOfPatch(patch) + (old?.bytes.length ?? 0),
-  run: (input, primitives) =>
-    spliced(input, input.demands?.rules ?? NO_RULES, primitives) ?? patchedAsWhole(input, primitives),
+  run(input, primitives) {
+    const result = spliced(input, input.demands?.rules ?? NO_RULES, primitives) ?? patchedAsWhole(input, primitives);
+    // A worker process would otherwise send the parsed excerpt back too.
+    return result.ok ? ok({ bytes: result.value.bytes, contentType: result.value.contentType }) : result;
+  },
 };
 
 /** Parses all of `old`, and patches it. The client library calls this alone, which keeps splicing out of its bundle. */
