@@ -7,7 +7,7 @@ import { limits } from "../../src/base/limits.js";
 import { parseJson, sameJson } from "../../src/merging/values/json.js";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE } from "../../src/merging/values/patch.js";
 import { Excerpt } from "../../src/merging/write/excerpt.js";
-import { PATCH_VALUE, PATCH_VERSIONS } from "../../src/merging/write/patching.js";
+import { patchedAsWhole, PATCH_VALUE, PATCH_VERSIONS } from "../../src/merging/write/patching.js";
 import { count } from "../counts.js";
 import { DocumentKey } from "./document-key.js";
 import { bytesOf, hashing, textOf } from "./support.js";
@@ -76,6 +76,25 @@ it("it stores the same value, is refused alike, and merges in the same way with 
   const runs = count(500, 10_000);
   await fc.assert(property, { numRuns: runs });
   expect(splices.mock.calls.length).toBeGreaterThan(runs / 2);
+});
+
+it("the bucket's rules refuse the same patches, also where the stored value violates them already", async () => {
+  const codes = new Set<string>();
+  const property = fc.property(object, patch, fc.boolean(), (stored, { body, contentType }, isLww) => {
+    const input = {
+      old: { bytes: bytesOf(JSON.stringify(stored)), contentType: "application/json" },
+      patch: { type: contentType, bytes: bytesOf(JSON.stringify(body)) },
+      valueBytesMax: 10_000,
+      demands: { rules: RULES, isLww },
+    };
+    const [own, whole] = [PATCH_VALUE.run(input, hashing), patchedAsWhole(input, hashing)].map((result) =>
+      result.ok ? { value: JSON.parse(textOf(result.value.bytes)) } : { code: result.failure.code },
+    );
+    expect(own).toEqual(whole);
+    codes.add(own.code ?? "ok");
+  });
+  await fc.assert(property, { numRuns: count(2_000, 30_000) });
+  expect([...codes]).toEqual(expect.arrayContaining(["ok", "bad-value", "unpatchable"]));
 });
 
 function patchedValue(stored: string | Uint8Array, body: string): string {
