@@ -13,9 +13,9 @@ export interface PythonCaller {
   close(): void;
 }
 
-/** Whether `python3` can import the client, which needs `httpx`. */
+/** Whether `python3` can import the client, with the libraries that it needs. */
 export function hasPython(checkout: string): boolean {
-  return spawnSync("python3", ["-c", "import kvorum.aio"], { env: environmentOf(checkout) }).status === 0;
+  return spawnSync("python3", ["-c", "import aiohttp, kvorum.aio"], { env: environmentOf(checkout) }).status === 0;
 }
 
 export function startPython(checkout: string, urls: readonly string[], data: Data): PythonCaller {

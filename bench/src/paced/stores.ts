@@ -36,7 +36,7 @@ export function choiceOf(flags: Readonly<Record<"systems" | "via" | "before", st
     systems = systems.filter((system) => system !== "postgres");
   }
   if (vias.includes("python") && !hasPython(CHECKOUT)) {
-    console.error("Python is left out: it needs python3 on the PATH, with the package httpx");
+    console.error("Python is left out: it needs python3 on the PATH, with the packages aiohttp and httpx");
     vias = vias.filter((via) => via !== "python");
   }
   if (systems.every((system) => system === "kvorum" && vias.length === 0)) refuse("nothing is left to measure");

@@ -68,9 +68,7 @@ def test_a_cancellation_at_any_moment_leaks_no_connection(node, name):
                 await asyncio.wait([task])
             await documents.get("k")
             local = await kv._cluster.io.local()
-            while local.tasks:
-                await asyncio.wait(local.tasks)
-            assert all(each.is_idle() for each in local.pool._pool.connections)
+            assert not local.session.connector._acquired
 
     asyncio.run(main())
 

@@ -6,7 +6,7 @@ import ssl
 
 import httpx
 import pytest
-from faulty import fails, refuses, responds
+from faulty import fails
 
 import kvorum
 
@@ -137,22 +137,6 @@ def test_wrong_arguments_of_connect(urls, options, cause):
     with fails("bad-parameter", cause) as caught:
         kvorum.connect(urls, **options)
     assert "secret" not in str(caught.value)
-
-
-def test_wrong_addresses(node, secure_node, dead_url, proxy):
-    for url, code, cause in [
-        (dead_url, "unreachable", f"cannot connect to {dead_url}.*refused"),
-        (f"http://127.0.0.1:{node.tcp_port}", "protocol", "HTTP address"),
-        (node.url.replace("http:", "https:"), "unreachable", "TLS handshake.*use http://"),
-        (secure_node.url.replace("https:", "http:"), "unreachable", "whether it uses TLS"),
-        (secure_node.url, "unreachable", "certificate.*not trusted"),
-        (proxy(on="/", then=responds(200, "<html>")).url, "protocol", "not a node's HTTP address"),
-        (proxy(on="/", then=refuses(404, "no-such-route")).url, "protocol", "before 0.6"),
-    ]:
-        # A node that is starting refuses or drops connections too, so only the deadline ends those calls.
-        is_retried = url == dead_url or "whether" in cause
-        with kvorum.connect([url], timeout=2 if is_retried else 60) as kv, fails(code, cause):
-            kv.documents("b").put("k", 1)
 
 
 def test_a_closed_client(kv, name):

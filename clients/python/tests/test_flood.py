@@ -5,7 +5,6 @@ import selectors
 import ssl
 from types import SimpleNamespace
 
-import httpx
 import pytest
 
 import kvorum
@@ -42,12 +41,25 @@ class OneAtATime(AsyncIO):
         self.applied = []
         self.busy = asyncio.Lock()
 
-    async def send(self, request, is_stream):
+    async def send(self, request):
         if request.method == "PUT":
             async with self.busy:
                 await asyncio.sleep(1 / CAPACITY)
-                self.applied.append(int(request.content))
-        return httpx.Response(200, stream=httpx.ByteStream(b'{"nodes": []}'))
+                self.applied.append(int(request.body))
+        return Response()
+
+
+class Response:
+    status = 200
+
+    def __init__(self):
+        self.chunks = [b"", b'{"nodes": []}']
+
+    async def read(self, seconds):
+        return self.chunks.pop()
+
+    def close(self):
+        pass
 
 
 class Caller:

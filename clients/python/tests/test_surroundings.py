@@ -57,7 +57,8 @@ def test_a_child_works_although_its_parent_held_all_slots_and_the_key(node, prox
 def test_the_collector_may_close_a_watch_while_a_call_holds_the_pool(kv, name):
     events = kv.documents(name).watch()
     next(events)
-    with kv._inner._cluster.io._processes[os.getpid()].pool._pool._optional_thread_lock:
+    kv.documents(name).get("k")
+    with kv._inner._cluster.io._processes[os.getpid()].idle[-1]._pool._optional_thread_lock:
         del events
         gc.collect()
 

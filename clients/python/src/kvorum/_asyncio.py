@@ -2,28 +2,33 @@
 
 import asyncio
 import inspect
+import math
 import os
 import ssl
-from collections.abc import AsyncGenerator, Callable, Coroutine
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-import httpx
+lazy import aiohttp
+lazy import yarl
 
 from . import _io
+from ._errors import KvorumError
 from ._flood import Queue, Semaphore
+
+# A context can be longer than aiohttp's default for a header.
+_HEADER_BYTES_MAX = 100 * 1024
+# A dataclass evaluates its annotations, but not an alias. So a program with only the blocking client imports no aiohttp.
+type _Session = aiohttp.ClientSession
 
 
 @dataclass
-class _OfLoop(_io.Local[httpx.AsyncHTTPTransport]):
-    tasks: set[asyncio.Task[Any]] = field(default_factory=set)
+class _OfLoop(_io.Local):
+    session: _Session
+    tasks: set[asyncio.Task[None]] = field(default_factory=set)
     """A loop holds its tasks only weakly."""
     closer: AsyncGenerator[None] | None = None
-
-    async def close(self) -> None:
-        for transport in [self.pool, *self.streams]:
-            await transport.aclose()
 
 
 class AsyncIO:
@@ -36,33 +41,26 @@ class AsyncIO:
         if place not in self._loops:
             for other in [each for each in list(self._loops) if each[1].is_closed()]:
                 self._loops.pop(other, None)
-            pool = httpx.AsyncHTTPTransport(verify=self._tls, limits=_io.POOLED)
-            local = self._loops[place] = _OfLoop(pool, Queue(self.semaphore(_io.REQUESTS_MAX)))
+            local = self._loops[place] = _OfLoop(Queue(self.semaphore(_io.REQUESTS_MAX)), _session_of(self._tls))
             local.closer = _closing_with_loop(local)
             await anext(local.closer)
         return self._loops[place]
 
-    async def send(self, request: httpx.Request, is_stream: bool) -> httpx.Response:
-        local = await self.local()
-        if not is_stream:
-            return await local.pool.handle_async_request(request)
-        own = httpx.AsyncHTTPTransport(verify=self._tls, limits=_io.UNPOOLED)
-        local.streams.add(own)
-        response = await own.handle_async_request(request)
-        response.extensions["kvorum_transport"] = own
-        return response
-
-    async def chunks(self, response: httpx.Response) -> AsyncGenerator[bytes]:
-        assert isinstance(response.stream, httpx.AsyncByteStream)
-        async for chunk in response.stream:
-            yield chunk
-
-    async def discard(self, response: httpx.Response) -> None:
-        if "kvorum_transport" in response.extensions:
-            # If a task is cancelled while httpx closes a response, the connection stays open.
-            await asyncio.shield(response.aclose())
-        else:
-            await response.aclose()
+    async def send(self, request: _io.Outgoing) -> _io.Response:
+        session = (await self.local()).session
+        if session.closed:
+            raise KvorumError("closed", "the client or its event loop is closed")
+        with _as_network_errors():
+            response = await session.request(
+                request.method,
+                yarl.URL(request.url, encoded=True),
+                headers=request.headers,
+                data=request.body,
+                allow_redirects=False,
+                # `within` limits the rest.
+                timeout=aiohttp.ClientTimeout(connect=request.seconds, ceil_threshold=math.inf),
+            )
+        return _Response(response)
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -71,33 +69,18 @@ class AsyncIO:
         return _TaskSemaphore(count)
 
     async def within[T](
-        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], Any], *, may_hang: bool
+        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], None], *, may_hang: bool
     ) -> T | None:
-        task = self._task(work)
-
-        def dropped(_: object) -> None:
-            if not task.cancelled() and task.exception() is None:
-                self._task(drop(task.result()))
-
-        try:
-            await asyncio.wait([task], timeout=seconds)
-        except asyncio.CancelledError:
-            task.add_done_callback(dropped)
-            raise
-        if task.done():
-            return task.result()
-        task.add_done_callback(dropped)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                return await work
         return None
 
     def start(self, work: Coroutine[Any, Any, None]) -> None:
-        self._task(work)
-
-    def _task[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         tasks = self._loops[_place()].tasks
         task = asyncio.ensure_future(work)
         tasks.add(task)
         task.add_done_callback(tasks.discard)
-        return task
 
     def resumable[T](self, items: AsyncGenerator[T]) -> AsyncGenerator[T]:
         return _Resumable(items)
@@ -109,12 +92,57 @@ class AsyncIO:
         here = await self.local()
         for (pid, loop), local in list(self._loops.items()):
             if pid == os.getpid() and local is not here and loop.is_running():
-                asyncio.run_coroutine_threadsafe(local.close(), loop)
-        await here.close()
-        # A request that was still connecting has opened its connection only since.
+                asyncio.run_coroutine_threadsafe(local.session.close(), loop)
+        await here.session.close()
         if here.tasks:
             await asyncio.wait(here.tasks, timeout=1)
-            await here.close()
+
+
+def _session_of(tls: ssl.SSLContext) -> aiohttp.ClientSession:
+    return aiohttp.ClientSession(
+        # `Cluster` limits the requests, so the pool need not.
+        connector=aiohttp.TCPConnector(ssl=tls, limit=0, keepalive_timeout=_io.KEEP_ALIVE_SECONDS),
+        cookie_jar=aiohttp.DummyCookieJar(),
+        skip_auto_headers=("Accept", "Accept-Encoding", "Content-Type", "User-Agent"),
+        max_field_size=_HEADER_BYTES_MAX,
+        middlewares=[_sent_once],
+    )
+
+
+async def _sent_once(request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
+    """Hides aiohttp's errors from it. It would repeat a PUT, and a failure to connect then would hide the first one."""
+    with _as_network_errors():
+        return await send(request)
+
+
+@contextmanager
+def _as_network_errors(*further: type[Exception]) -> Generator[None]:
+    try:
+        yield
+    except (aiohttp.ClientError, aiohttp.http.HttpProcessingError, OSError, *further) as error:
+        was_connected = not isinstance(error, aiohttp.ClientConnectorError | aiohttp.ConnectionTimeoutError)
+        failure = _io.NetworkError(was_connected=was_connected, is_timeout=isinstance(error, TimeoutError))
+        raise failure from error.__cause__ or error
+
+
+class _Response:
+    def __init__(self, response: aiohttp.ClientResponse) -> None:
+        self._response = response
+        self.status = response.status
+        self.headers = response.headers
+
+    async def read(self, seconds: float) -> bytes:
+        body = self._response.content
+        # aiohttp raises a RuntimeError if the session has just been closed.
+        with _as_network_errors(RuntimeError):
+            if body.is_eof():
+                return body.read_nowait()
+            async with asyncio.timeout(seconds):
+                return await body.readany()
+
+    def close(self) -> None:
+        """aiohttp has released the connection of a complete response already, so that one stays open."""
+        self._response.close()
 
 
 def _place() -> tuple[int, asyncio.AbstractEventLoop]:
@@ -126,7 +154,7 @@ async def _closing_with_loop(local: _OfLoop) -> AsyncGenerator[None]:
     try:
         yield
     finally:
-        await local.close()
+        await local.session.close()
 
 
 class _TaskSemaphore:

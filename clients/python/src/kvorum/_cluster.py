@@ -8,21 +8,20 @@ import ssl
 import time
 import warnings
 from collections.abc import AsyncGenerator, Collection, Mapping
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
-import httpx
-
 from ._arguments import Duration, text_of, timeout_of
 from ._errors import KvorumError, KvorumWarning, bad_parameter, error_in, error_of
 from ._flood import Queue
-from ._io import IO
+from ._io import IO, NetworkError, Outgoing, Response
 from ._json import loads_response
 
-# httpx reports most timeouts itself, and better. This is the time that it gets for that.
+# The HTTP library knows whether a request that timed out was sent. This is the time that it gets to report that.
 _GRACE = 0.05
+_URL_MAX = 65_536
 _NUMERIC_HOST = re.compile(r"https?://(\[.*\]|[\d.]+)(:\d+)?$")
 
 
@@ -88,10 +87,9 @@ class Request:
 @dataclass
 class Reply:
     node: str
-    response: httpx.Response
+    response: Response
     body: bytes
-    """Of a stream, only the first bytes."""
-    rest: AsyncGenerator[bytes]
+    """Of a stream, only the first bytes. Its response is then still open."""
 
     def json(self) -> dict[str, Any]:
         try:
@@ -109,7 +107,7 @@ class Reply:
         return error_in(self.json())
 
     def _foreign(self) -> KvorumError:
-        said = f"status {self.response.status_code}, {self.body[:200]!r}"
+        said = f"status {self.response.status}, {self.body[:200]!r}"
         return KvorumError("protocol", f"the response of {self.node} is not from Kvorum's HTTP API: {said}")
 
 
@@ -163,7 +161,7 @@ class Cluster:
         while True:
             if self._is_closed:
                 raise KvorumError("closed", "the client is closed")
-            # Waiting here, and not in httpx's pool, keeps a long queue from looking like a hung node.
+            # Waiting here, and not in a connection pool, keeps a long queue from looking like a hung node.
             if call.left() == 0 or not await call.enter(slots):
                 raise _summary(failures) if failures else call.timed_out("no time was left to send its next request")
             # To shed a later request would waste the work of the earlier ones.
@@ -199,7 +197,7 @@ class Cluster:
         reply = await self._attempt(
             call, node, Request("GET", "/v1/nodes", expected=range(500), is_timed=False), seconds
         )
-        status = reply.response.status_code
+        status = reply.response.status
         try:
             if status != 200:
                 raise reply.error()
@@ -227,14 +225,13 @@ class Cluster:
             # A socket's timeout covers neither a name server, nor the wait for a stream's first bytes.
             may_hang = request.silence is not None or not _NUMERIC_HOST.match(node)
             exchange = self._exchange(node, request, seconds)
-            reply = await self.io.within(seconds + _GRACE, exchange, self.end, may_hang=may_hang)
+            reply = await self.io.within(seconds + _GRACE, exchange, _drop, may_hang=may_hang)
             if reply is None:
-                raise httpx.ReadTimeout("no response")
-        except httpx.TransportError as cause:
-            was_sent = not isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout)
-            call.may_have_written |= request.writes and was_sent
+                raise NetworkError(is_timeout=True)
+        except NetworkError as cause:
+            call.may_have_written |= request.writes and cause.was_connected
             raise _failure_of(node, cause, seconds) from cause
-        status = reply.response.status_code
+        status = reply.response.status
         if status in request.expected:
             call.may_have_written |= request.writes and status < 300
             return reply
@@ -254,45 +251,28 @@ class Cluster:
             # The node gives up a little earlier than the client, so that it can still say why.
             query["timeout"] = min(int(seconds * 900), 120_000)
         pairs = [f"{name}={_parameter_of(name, value)}" for name, value in query.items() if value is not None]
-        timeouts = dict.fromkeys(("connect", "write", "read", "pool"), seconds)
+        url = node + request.path + ("?" + "&".join(pairs) if pairs else "")
+        if len(url) > _URL_MAX:
+            raise bad_parameter(f"the key and the parameters do not fit into a URL of {_URL_MAX} characters")
+        # With Kvorum-Path, the node notices if a proxy has rewritten the path into that of another key.
+        # Only this client knows whether a program's model accepts a merge, so it writes that back itself.
+        headers = {**self._headers, "Kvorum-Path": request.path, "Prefer": "write-back=false", **request.headers}
         end = time.monotonic() + seconds
-        try:
-            outgoing = httpx.Request(
-                request.method,
-                node + request.path + ("?" + "&".join(pairs) if pairs else ""),
-                # With Kvorum-Path, the node notices if a proxy has rewritten the path into that of another key.
-                # Only this client knows whether a program's model accepts a merge, so it writes that back itself.
-                headers={**self._headers, "Kvorum-Path": request.path, "Prefer": "write-back=false", **request.headers},
-                content=request.body,
-                extensions={"timeout": timeouts},
-            )
-        except httpx.InvalidURL as error:
-            raise bad_parameter(f"the key or the address {node} does not fit into a URL: {error}") from None
-        response = await self.io.send(outgoing, request.silence is not None)
-        reply = Reply(node, response, b"", self.io.chunks(response))
-        silence = request.silence if response.status_code in request.expected else None
-        # httpx looks this up when it begins to read the body.
-        timeouts["read"] = silence or max(end - time.monotonic(), 0.05)
-        chunks: list[bytes] = []
-        try:
-            async for chunk in reply.rest:
+        response = await self.io.send(Outgoing(request.method, url, headers, request.body, seconds))
+        with ExitStack() as closing:
+            closing.callback(response.close)
+            if request.silence is not None and response.status in request.expected:
                 # A proxy that buffers a stream may send its headers, but holds back these bytes.
-                if silence:
-                    reply.body = chunk
-                    return reply
-                # httpx limits each read, but not their sum.
+                first = await response.read(request.silence)
+                closing.pop_all()
+                return Reply(node, response, first)
+            chunks: list[bytes] = []
+            while chunk := await response.read(max(end - time.monotonic(), _GRACE)):
+                # A socket's timeout limits each read, but not their sum.
                 if chunks and time.monotonic() > end:
-                    raise httpx.ReadTimeout("the response arrives too slowly")
+                    raise NetworkError(is_timeout=True)
                 chunks.append(chunk)
-        finally:
-            if not reply.body:
-                await self.end(reply)
-        reply.body = b"".join(chunks)
-        return reply
-
-    async def end(self, reply: Reply) -> None:
-        await reply.rest.aclose()
-        await self.io.discard(reply.response)
+            return Reply(node, response, b"".join(chunks))
 
     @asynccontextmanager
     async def turn(self, call: Call, name: object) -> AsyncGenerator[None]:
@@ -317,14 +297,18 @@ class Cluster:
         await self.io.close()
 
 
+def _drop(reply: Reply) -> None:
+    reply.response.close()
+
+
 def _parameter_of(name: str, value: object) -> str:
     if name in ("timeout", "limit", "r", "w", "lostFor", "wait"):
         value = str(value)
     return quote(text_of(value, name), safe="")
 
 
-def _failure_of(node: str, cause: httpx.TransportError, seconds: float) -> _Failover:
-    if isinstance(cause, httpx.TimeoutException):
+def _failure_of(node: str, cause: NetworkError, seconds: float) -> _Failover:
+    if cause.is_timeout:
         return _Failover(error_of("timeout", f"{node} did not respond within {seconds:.2g} s"))
     root: BaseException = cause
     while inner := root.__cause__ or root.__context__:
@@ -334,7 +318,7 @@ def _failure_of(node: str, cause: httpx.TransportError, seconds: float) -> _Fail
     if isinstance(root, ssl.SSLCertVerificationError):
         why = f"the TLS certificate of {node} is not trusted ({root.verify_message}): pass the cluster's CA as tls"
         return _Failover(KvorumError("unreachable", why), True)
-    if isinstance(cause, httpx.ConnectError):
+    if not cause.was_connected:
         if type(root) is ssl.SSLError:
             why = f"the TLS handshake with {node} failed ({root}): if the node has no TLS, use http://"
             return _Failover(KvorumError("unreachable", why), True)

@@ -223,7 +223,7 @@ class ConsistentBucket(Changeable[Versioned]):
         reply = await self._write(
             call, method, key, headers, body, query=query, idempotency_key=once, expected=expected
         )
-        if reply.response.status_code == 412:
+        if reply.response.status == 412:
             # A retry gets the result of the first attempt, so no attempt has written.
             call.may_have_written = False
             raise ConditionFailedError("condition-failed", reply.error().message)

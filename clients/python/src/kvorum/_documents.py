@@ -66,7 +66,7 @@ class Documents(Changeable[Document]):
             path, sort = self._path_and_sort(key)
             query = {"sort": sort, "r": self._r, **_AS_DOCUMENT}
             reply = await self._cluster.request(call, Request("GET", path, query, expected=(200, 300, 404)))
-            status, headers = reply.response.status_code, reply.response.headers
+            status, headers = reply.response.status, reply.response.headers
             if status == 404 and reply.error().code == "not-found":
                 return None
             if status == 200 and headers.get("Kvorum-Questions") == "0" and headers["Content-Type"] == _JSON_TYPE:
@@ -187,7 +187,7 @@ class Documents(Changeable[Document]):
                 # With `rebase`, the node responds with 412 if it has a version that the read has not seen.
                 query = {**_AS_DOCUMENT, "rebase": "true", "lostFor": lost_ms, "only": view and view.only}
                 reply = await self._write(call, "PUT", key, headers, body, query=query, expected=(200, 412))
-                if reply.response.status_code == 200:
+                if reply.response.status == 200:
                     return await self._found(reply.json())
                 lost_ms = self._lost_race(call)
 
@@ -265,7 +265,7 @@ class Documents(Changeable[Document]):
                 idempotency_key=idempotency_key,
                 expected=(200, 204, 412),
             )
-            if reply.response.status_code != 412:
+            if reply.response.status != 412:
                 return await self._found(reply.json()) if returning else None
             if if_exists:
                 raise not_found(key)

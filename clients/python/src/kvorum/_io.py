@@ -5,48 +5,71 @@ run to its end without an event loop.
 """
 
 import ssl
-from collections.abc import AsyncGenerator, Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Coroutine, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
-from weakref import WeakSet, WeakValueDictionary
-
-import httpx
+from weakref import WeakValueDictionary
 
 from ._flood import Queue, Semaphore
 
 REQUESTS_MAX = 20
-# `Cluster` limits the requests, so the pool need not.
-POOLED = httpx.Limits(max_connections=None, max_keepalive_connections=REQUESTS_MAX, keepalive_expiry=30)
-# The collector may close a watch in the middle of any other call, so a watch must share no pool, and no pool's lock.
-UNPOOLED = httpx.Limits(max_keepalive_connections=0)
+KEEP_ALIVE_SECONDS = 30
 
 
 @dataclass
-class Local[Transport]:
+class Local:
     """What a client has once in each process and event loop, because it is of no use in another."""
 
-    pool: Transport
     slots: Queue
-    turns: WeakValueDictionary[object, Queue] = field(default_factory=WeakValueDictionary)
-    streams: WeakSet[Transport] = field(default_factory=WeakSet)
+    turns: WeakValueDictionary[object, Queue] = field(default_factory=WeakValueDictionary, kw_only=True)
+
+
+@dataclass
+class Outgoing:
+    method: str
+    url: str
+    """Percent-encoded, and sent as it is."""
+    headers: Mapping[str, str]
+    body: bytes | None
+    seconds: float
+    """The limit for connecting, and for the wait for the response's headers."""
+
+
+class Response(Protocol):
+    """A response whose headers have arrived."""
+
+    @property
+    def status(self) -> int: ...
+    @property
+    def headers(self) -> Mapping[str, str]: ...
+
+    async def read(self, seconds: float) -> bytes:
+        """The next bytes of the body, or none at its end. The first call's `seconds` may also hold for later ones."""
+
+    def close(self) -> None: ...
+
+
+class NetworkError(Exception):
+    """A connection has failed. Unless it is a timeout, its `__cause__` says why."""
+
+    def __init__(self, *, was_connected: bool = True, is_timeout: bool = False) -> None:
+        self.was_connected = was_connected
+        self.is_timeout = is_timeout
 
 
 class IO(Protocol):
     def __init__(self, tls: ssl.SSLContext) -> None: ...
-    async def local(self) -> Local[Any]: ...
-    async def send(self, request: httpx.Request, is_stream: bool) -> httpx.Response: ...
-    def chunks(self, response: httpx.Response) -> AsyncGenerator[bytes]: ...
-    async def discard(self, response: httpx.Response) -> None: ...
+    async def local(self) -> Local: ...
+    async def send(self, request: Outgoing) -> Response: ...
     async def sleep(self, seconds: float) -> None: ...
     def semaphore(self, count: int) -> Semaphore: ...
 
     async def within[T](
-        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], Any], *, may_hang: bool
+        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], None], *, may_hang: bool
     ) -> T | None:
         """Waits for `work`, or returns None after `seconds`. Unless it `may_hang`, it may be trusted to end in time.
 
-        Work that is given up or cancelled runs on to its end, because httpx would leak its connection. The coroutine
-        function `drop` then gets its result.
+        A thread cannot be cancelled, so its work runs on to its end, and `drop` then gets the result.
         """
 
     def start(self, work: Coroutine[Any, Any, None]) -> None:

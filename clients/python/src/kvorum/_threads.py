@@ -5,15 +5,20 @@ import os
 import ssl
 import threading
 import time
-from collections.abc import AsyncGenerator, Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
 from concurrent import futures
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
 from typing import Any, cast
+from weakref import WeakSet
 
 import httpx
 
 from . import _io
 from ._errors import bad_parameter
 from ._flood import Queue, Semaphore
+
+_LIMITS = httpx.Limits(keepalive_expiry=_io.KEEP_ALIVE_SECONDS)
 
 
 def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
@@ -25,35 +30,49 @@ def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a blocking call has suspended")
 
 
+@dataclass
+class _OfProcess(_io.Local):
+    """Each request borrows a transport of its own, which keeps its connections for later requests.
+
+    Requests share no pool of httpx, because a pool polls all its connections twice for each request. And the collector
+    may close a watch in the middle of any other call, which then must not hold the lock of the watch's pool.
+    """
+
+    transports: WeakSet[httpx.HTTPTransport] = field(default_factory=WeakSet)
+    idle: list[httpx.HTTPTransport] = field(default_factory=list)
+
+
 class BlockingIO:
     def __init__(self, tls: ssl.SSLContext) -> None:
         self._tls = tls
         # A forked process would read responses that are meant for its parent, and wait for locks that nobody releases.
-        self._processes: dict[int, _io.Local[httpx.HTTPTransport]] = {}
+        self._processes: dict[int, _OfProcess] = {}
 
-    async def local(self) -> _io.Local[httpx.HTTPTransport]:
+    async def local(self) -> _OfProcess:
         pid = os.getpid()
         if pid not in self._processes:
-            pool = httpx.HTTPTransport(verify=self._tls, limits=_io.POOLED)
-            self._processes.setdefault(pid, _io.Local(pool, Queue(self.semaphore(_io.REQUESTS_MAX))))
+            self._processes.setdefault(pid, _OfProcess(Queue(self.semaphore(_io.REQUESTS_MAX))))
         return self._processes[pid]
 
-    async def send(self, request: httpx.Request, is_stream: bool) -> httpx.Response:
+    async def send(self, request: _io.Outgoing) -> _io.Response:
+        timeouts = dict.fromkeys(("connect", "write", "read", "pool"), request.seconds)
+        try:
+            url = httpx.URL(request.url)
+        except httpx.InvalidURL as error:
+            raise bad_parameter(f"a node's address does not fit into a URL: {error}") from None
+        outgoing = httpx.Request(
+            request.method, url, headers=request.headers, content=request.body, extensions={"timeout": timeouts}
+        )
         local = await self.local()
-        if not is_stream:
-            return local.pool.handle_request(request)
-        own = httpx.HTTPTransport(verify=self._tls, limits=_io.UNPOOLED)
-        local.streams.add(own)
-        response = own.handle_request(request)
-        response.extensions["kvorum_transport"] = own
-        return response
-
-    async def chunks(self, response: httpx.Response) -> AsyncGenerator[bytes]:
-        for chunk in response.iter_raw():
-            yield chunk
-
-    async def discard(self, response: httpx.Response) -> None:
-        response.close()
+        try:
+            transport = local.idle.pop()
+        except IndexError:
+            transport = httpx.HTTPTransport(verify=self._tls, limits=_LIMITS)
+            local.transports.add(transport)
+        with ExitStack() as loan, _as_network_errors():
+            loan.callback(local.idle.append, transport)
+            response = loan.enter_context(closing(transport.handle_request(outgoing)))
+            return _Response(response, timeouts, loan.pop_all())
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251
@@ -62,7 +81,7 @@ class BlockingIO:
         return _ThreadSemaphore(count)
 
     async def within[T](
-        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], Any], *, may_hang: bool
+        self, seconds: float, work: Coroutine[Any, Any, T], drop: Callable[[T], None], *, may_hang: bool
     ) -> T | None:
         if not may_hang:
             return await work
@@ -77,7 +96,7 @@ class BlockingIO:
         self.start(settle())
         if futures.wait([outcome], seconds).done:
             return outcome.result()
-        outcome.add_done_callback(lambda _: outcome.exception() or run(drop(outcome.result())))
+        outcome.add_done_callback(lambda _: None if outcome.exception() else drop(outcome.result()))
         return None
 
     def start(self, work: Coroutine[Any, Any, None]) -> None:
@@ -93,9 +112,33 @@ class BlockingIO:
         return returned
 
     async def close(self) -> None:
-        local = await self.local()
-        for transport in [local.pool, *local.streams]:
+        for transport in list((await self.local()).transports):
             transport.close()
+
+
+@contextmanager
+def _as_network_errors() -> Generator[None]:
+    try:
+        yield
+    except httpx.TransportError as error:
+        was_connected = not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
+        is_timeout = isinstance(error, httpx.TimeoutException)
+        raise _io.NetworkError(was_connected=was_connected, is_timeout=is_timeout) from error
+
+
+class _Response:
+    def __init__(self, response: httpx.Response, timeouts: dict[str, float], loan: ExitStack) -> None:
+        self.status = response.status_code
+        self.headers = response.headers
+        self.close = loan.close
+        self._chunks = response.iter_raw()
+        self._timeouts = timeouts
+
+    async def read(self, seconds: float) -> bytes:
+        # httpx looks this up when it begins to read the body.
+        self._timeouts["read"] = seconds
+        with _as_network_errors():
+            return next(self._chunks, b"")
 
 
 class _ThreadSemaphore:

@@ -125,7 +125,7 @@ class Transaction:
         body = dumps({"operations": operations}).encode()
         request = Request("POST", "/v1/transactions", {"reserve": reserve}, headers, body, (200, 412), writes)
         reply = await self._cluster.request(self._call, request)
-        if reply.response.status_code == 412:
+        if reply.response.status == 412:
             # A retry gets the result of the first attempt, so no attempt has written.
             self._call.may_have_written = False
             self._is_outdated = True

@@ -3,10 +3,9 @@
 from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing
 
-import httpx
-
 from ._cluster import Call, Cluster, Reply, Request
 from ._errors import KvorumError, ValidationError
+from ._io import NetworkError
 
 # An idle stream sends a comment every five seconds, so a longer silence means that the node hangs.
 _SILENCE_MAX = 7.5
@@ -36,19 +35,19 @@ async def follow(
                     if kind in ("change", "reset") or (kind == "ready" and not is_ready):
                         is_ready = True
                         yield kind, cursor or "", message["data"]
-        except httpx.TransportError:
+        except NetworkError:
             pass
         finally:
-            await cluster.end(reply)
+            reply.response.close()
         cluster.leave(reply.node)
         await cluster.io.sleep(0.1)
 
 
 async def _messages(reply: Reply) -> AsyncGenerator[dict[str, str]]:
-    """Splits bytes, because httpx's `iter_lines` also ends a line at characters that a JSON string may contain."""
+    """Splits bytes, because `splitlines` also ends a line at characters that a JSON string may contain."""
     buffer = bytearray()
-    chunk: bytes | None = reply.body
-    while chunk is not None:
+    chunk = reply.body
+    while chunk:
         searched = max(len(buffer) - 1, 0)
         buffer += chunk
         while (end := buffer.find(b"\n\n", searched)) >= 0:
@@ -56,4 +55,4 @@ async def _messages(reply: Reply) -> AsyncGenerator[dict[str, str]]:
             del buffer[: end + 2]
             searched = 0
             yield {name: value.removeprefix(" ") for name, _, value in fields}
-        chunk = await anext(reply.rest, None)
+        chunk = await reply.response.read(_SILENCE_MAX)
