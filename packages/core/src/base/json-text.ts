@@ -6,12 +6,12 @@ import { sharedLimits } from "./limits.js";
 export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
- * Matches a JSON number with more than 15 digits, or with an exponent of three or more digits. A double represents
+ * Finds each JSON number with more than 15 digits, or with an exponent of three or more digits. A double represents
  * every shorter number without loss.
  */
-const LONG_NUMBER = /(?:^|[:,[\s])-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})/;
+const LONG_NUMBERS = /(?:^|[:,[\s])(-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})[\d.eE+-]*)/g;
 /**
- * Quick tests for JSON with a very long number: each match of `LONG_NUMBER` contains a match of `MANY_DIGITS` or
+ * Quick tests for JSON with a very long number: each match of `LONG_NUMBERS` contains a match of `MANY_DIGITS` or
  * `LONG_EXPONENT`. The repeated character classes are written out, because V8 then skips ahead, and needs a third of
  * the time.
  */
@@ -19,11 +19,19 @@ const MANY_DIGITS = /\d[\d.][\d.][\d.][\d.][\d.][\d.][\d.][\d.]{8}/;
 const LONG_EXPONENT = /\d[eE][\d+-]\d\d/;
 
 /**
- * Whether the JSON may contain a number that `JSON.parse` would round. This is a quick test that is false for nearly
- * all JSON, and much faster than examining each of {@link numbersOf}.
+ * Whether the JSON may contain a number that `JSON.parse` would round, or an integer beyond the safe range. This is a
+ * quick test that is false for nearly all JSON, and much faster than examining each of {@link numbersOf}.
  */
 export function mayRound(json: string): boolean {
-  return (MANY_DIGITS.test(json) || LONG_EXPONENT.test(json)) && LONG_NUMBER.test(json);
+  if (!MANY_DIGITS.test(json) && !LONG_EXPONENT.test(json)) return false;
+  for (const [, token = ""] of json.matchAll(LONG_NUMBERS)) if (!isPrintedDouble(token)) return true;
+  return false;
+}
+
+/** Computed fractions, such as 0.30000000000000004, are common. They are long, but JavaScript prints them as they are. */
+function isPrintedDouble(token: string): boolean {
+  const number = Number(token);
+  return Math.abs(number) <= Number.MAX_SAFE_INTEGER && String(number) === token;
 }
 
 /** The numbers of well-formed JSON, as they are written. */
