@@ -84,3 +84,13 @@ it("deltas give back the bytes through any series of edits", () => {
     expect(textOf(applyDeltas(bytesOf(first), deltas, writer.view()))).toBe(last);
   }
 });
+
+it.each([0, 40, 200, 2_000])("a delta stays small when %i new bytes come before and amid a long list", (length) => {
+  const items = Array.from({ length: 2_000 }, (_, id) => JSON.stringify({ id, title: "the same title" }));
+  const added = "+".repeat(length);
+  const next = `${added}${items.slice(0, 900).join()}${added},${items.slice(901).join()}`;
+  const writer = new Writer(text);
+  writeDelta(writer, bytesOf(next), bytesOf(items.join()), Infinity);
+  expect(writer.length).toBeLessThan(2 * length + 400);
+  expect(textOf(applyDeltas(bytesOf(items.join()), [writer.view()], writer.view()))).toBe(next);
+});

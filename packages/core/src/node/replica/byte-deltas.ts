@@ -21,6 +21,11 @@ const BLOCKS_MAX = 2 ** 19;
  */
 const NEAR = 48;
 /**
+ * The hash table of the base is built only after this many bytes without a match, because building it takes longer than
+ * all the rest. A small change ends sooner, and the bytes after it are found near their expected offset.
+ */
+const MISSED_WITHOUT_TABLE = 6 * NEAR;
+/**
  * A binary delta describes a new byte string by ranges that it copies from another one, the *base*. This is how many
  * bytes of the new string the encoder looks up in a hash table of the base when it checks its alignment.
  *
@@ -60,7 +65,7 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
     let start = at;
     while (start > done && start + shift > 0 && target[start - 1] === base[start - 1 + shift]) start--;
     const end = Math.min(target.length, base.length - shift);
-    while (at + 4 <= end && words.getInt32(at, true) === finder.words.getInt32(at + shift, true)) at += 4;
+    while (at + BLOCK <= end && isSameBlock(words, at, finder.words, at + shift)) at += BLOCK;
     while (at < end && target[at] === base[at + shift]) at++;
     if (writer.length + start - done > bytesMax) return false;
     writer.uvarint(start - done);
@@ -81,11 +86,10 @@ class Finder {
    * A hash table of the *base*, the byte string that a delta copies from. It maps the hash of a piece of `BLOCK` bytes
    * to that piece's offset in the base, or to -1 if several pieces have that hash.
    */
-  readonly #index: Int32Array;
+  #index: Int32Array | undefined;
 
   constructor(base: Uint8Array) {
     this.words = wordsOf(base);
-    this.#index = this.#indexed();
   }
 
   /**
@@ -94,10 +98,11 @@ class Finder {
    * `target` since the last match.
    */
   find(target: DataView, at: number, expected: number, missed: number): number {
-    const place = this.#index[hashAt(target, at) & (this.#index.length - 1)] as number;
-    if (this.#has(place, target, at)) return place;
+    const place = this.#index !== undefined || missed > MISSED_WITHOUT_TABLE ? this.#lookUp(target, at) : -1;
+    if (place >= 0) return place;
     if (this.#has(expected, target, at)) return expected;
-    for (let off = 1; off <= NEAR && (missed === BLOCK / 2 || missed === NEAR); off++) {
+    const looksNear = missed === BLOCK / 2 || (missed > 0 && missed <= MISSED_WITHOUT_TABLE && missed % NEAR === 0);
+    for (let off = 1; looksNear && off <= NEAR; off++) {
       if (this.#has(expected + off, target, at)) return expected + off;
       if (this.#has(expected - off, target, at)) return expected - off;
     }
@@ -111,18 +116,21 @@ class Finder {
    */
   shiftAhead(target: DataView, from: number): number | undefined {
     for (let at = from; at < from + AHEAD && at + BLOCK <= target.byteLength; at++) {
-      const place = this.#index[hashAt(target, at) & (this.#index.length - 1)] as number;
-      if (this.#has(place, target, at)) return place - at;
+      const place = this.#lookUp(target, at);
+      if (place >= 0) return place - at;
     }
     return undefined;
   }
 
+  /** The offset of the block in the base according to the hash table, or -1. */
+  #lookUp(target: DataView, at: number): number {
+    const index = (this.#index ??= this.#indexed());
+    const place = index[hashAt(target, at) & (index.length - 1)] as number;
+    return this.#has(place, target, at) ? place : -1;
+  }
+
   #has(place: number, target: DataView, at: number): boolean {
-    const { words } = this;
-    if (place < 0 || place + BLOCK > words.byteLength) return false;
-    for (let off = 0; off < BLOCK; off += 4)
-      if (words.getInt32(place + off, true) !== target.getInt32(at + off, true)) return false;
-    return true;
+    return place >= 0 && place + BLOCK <= this.words.byteLength && isSameBlock(target, at, this.words, place);
   }
 
   #indexed(): Int32Array {
@@ -140,6 +148,15 @@ class Finder {
 
 function wordsOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function isSameBlock(a: DataView, atA: number, b: DataView, atB: number): boolean {
+  return (
+    a.getInt32(atA, true) === b.getInt32(atB, true) &&
+    a.getInt32(atA + 4, true) === b.getInt32(atB + 4, true) &&
+    a.getInt32(atA + 8, true) === b.getInt32(atB + 8, true) &&
+    a.getInt32(atA + 12, true) === b.getInt32(atB + 12, true)
+  );
 }
 
 function hashAt(words: DataView, at: number): number {
