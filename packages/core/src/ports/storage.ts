@@ -84,15 +84,15 @@ export interface EntryChanges {
 
 export interface Batch {
   /** Partitions whose records are all deleted before the rest of the batch is written. */
-  readonly drops?: readonly number[];
-  readonly records?: readonly RecordWrite[];
+  readonly drops?: readonly number[] | undefined;
+  readonly records?: readonly RecordWrite[] | undefined;
   readonly entries?: EntryChanges | undefined;
   /**
    * Acknowledges that the caller has handled the result of {@link Storage.losses}. Once this batch is durable, these
    * losses are not reported again.
    */
-  readonly heard?: true;
-  readonly meta?: readonly MetaWrite[];
+  readonly heard?: true | undefined;
+  readonly meta?: readonly MetaWrite[] | undefined;
   /**
    * Allows the whole batch to use the space that the engine reserves on a nearly full disk. It overrides the rank that
    * would follow from the batch's parts.
@@ -234,4 +234,12 @@ export const TAG_MAX = 0xffff;
 /** The values that the store's index keeps for a written record, with 0 for each that the write leaves out. */
 export function marksOf({ digest = 0n, mark = 0, tag = 0 }: Partial<IndexMarks>): IndexMarks {
   return { digest, mark, tag };
+}
+
+/**
+ * Whether {@link Storage.peek} has found that there is no record. V8 would compile a comparison with "absent" for strings
+ * alone while it sees only new keys, and discard that code at the first record.
+ */
+export function isAbsent(found: object | "absent" | undefined): found is "absent" {
+  return typeof found === "string";
 }

@@ -8,6 +8,7 @@
  */
 import { Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
+import { NONE } from "../base/none.js";
 import { together } from "../base/repeat.js";
 import type { ReceiptKind } from "../wire/receipt-messages.js";
 import { entriesIn, fingerprintOf, writeEntry } from "./entries.js";
@@ -49,7 +50,6 @@ const SPAN_MS_MAX = 2 * 60_000;
 const MERGES_AT_ONCE = 16;
 /** The bytes that a page needs for each receipt besides the receipt itself: the key's hash, and the receipt's size. */
 const ENTRY_HEAD_BYTES = 9;
-const NONE: readonly Page[] = [];
 
 export class Archive {
   diskBytes = 0;

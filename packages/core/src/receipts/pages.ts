@@ -2,6 +2,7 @@
  * The newest full pages of one kind of receipts, the oldest first. A page is a record on disk with many receipts of one
  * partition. This file keeps an index of their receipts in memory, and caches some pages.
  */
+import { NONE } from "../base/none.js";
 import { FINGERPRINTS } from "./entries.js";
 import { BYTES_PER_FINGERPRINT, FingerprintQueue } from "./fingerprint-queue.js";
 
@@ -66,7 +67,6 @@ export const PAGE_OVERHEAD_BYTES = 160;
  * once, and not one after each write.
  */
 export const SHARE_KEPT = 63 / 64;
-const NONE: readonly Page[] = [];
 
 export class Pages {
   readonly all: Page[] = [];

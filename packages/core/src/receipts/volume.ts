@@ -6,6 +6,7 @@
  */
 import type { KeyId } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
+import { NONE } from "../base/none.js";
 import { together } from "../base/repeat.js";
 import type { Clock } from "../ports/clock.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
@@ -33,7 +34,6 @@ type Key = Pick<KeyId, "partition" | "hash">;
  */
 export const ONLY_INDEXED = Infinity;
 
-const NONE: readonly never[] = [];
 const NO_ENTRIES = new Uint8Array();
 const REMOVALS_AT_ONCE = 1_024;
 

@@ -8,6 +8,7 @@
 import type { Stamp } from "../base/hlc.js";
 import { stampMs } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
+import { NONE } from "../base/none.js";
 import { compareDots } from "./actor.js";
 import { holdsDot, type KeyState } from "./key-state.js";
 import { compareOperations, isCounting, isOfSave } from "./operation.js";
@@ -16,7 +17,6 @@ import { decodePast, type PastOperation } from "./past-operation.js";
 import type { Sibling } from "./sibling.js";
 import type { VersionVector } from "./version-vector.js";
 
-const NONE: readonly never[] = [];
 /**
  * A new version may inherit the deduplication records that the versions which it replaces were carrying. If a fallback
  * writes the version, it inherits at most this many.

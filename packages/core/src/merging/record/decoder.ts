@@ -90,7 +90,16 @@ export class Decoder {
     const tally = flags & TALLY ? this.#tally() : undefined;
     const read = flags & EARLIER ? this.#allEarlier() : NO_EARLIER;
     const earlier = forgotten === this.forgotten ? read : NO_EARLIER;
-    const entry = { marks, removals, isExact, isAbsent: (flags & REMOVED) !== 0, stamp, earlier, tally };
+    const entry = {
+      marks,
+      removals,
+      isExact,
+      isAbsent: (flags & REMOVED) !== 0,
+      stamp,
+      earlier,
+      tally,
+      provenance: undefined,
+    };
     return (flags & (REMOVALS | OTHER_REMOVALS)) === OTHER_REMOVALS ? Object.assign(entry, { isShallow: true }) : entry;
   }
 
@@ -197,7 +206,7 @@ export class Decoder {
   #earlier(): Earlier {
     const since = this.marks();
     const at = this.reader.uvarint();
-    return { since, at: at === 0 ? undefined : at - 1, kept: this.#kept() };
+    return { since, kept: this.#kept(), at: at === 0 ? undefined : at - 1 };
   }
 
   #kept(): Kept {

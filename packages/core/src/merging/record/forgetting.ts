@@ -97,9 +97,9 @@ export function coveringDeep({ marks, removals, isShallow }: PathEntry): Marks {
 }
 
 export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): PathEntry {
-  if (entry.isShallow === true || entry.provenance !== undefined) return { ...entry, earlier };
-  const { marks, removals, isExact, isAbsent, stamp, tally } = entry;
-  return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
+  if (entry.isShallow === true) return { ...entry, earlier };
+  const { marks, removals, isExact, isAbsent, stamp, tally, provenance } = entry;
+  return { marks, removals, isExact, isAbsent, stamp, earlier, tally, provenance };
 }
 
 /**

@@ -4,6 +4,7 @@
  *
  *     the union of A1, B4 and A3, C1   is   A3, B4, C1
  */
+import { NONE } from "../../base/none.js";
 import { COPIED_INSTANCE, compareActors, compareDots, type Actor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 
@@ -12,7 +13,7 @@ import type { VersionVector } from "../../versions/version-vector.js";
  */
 export type Marks = readonly Dot[];
 
-export const NO_MARKS: Marks = [];
+export const NO_MARKS: Marks = NONE;
 /**
  * The most dots in one list of marks. A write replaces a longer list by an upper bound: the dots of the versions that
  * it has read.

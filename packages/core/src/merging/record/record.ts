@@ -13,6 +13,7 @@
  *
  * `/total` has no entry, so the root's entry applies to it. In all examples, `A2` is a dot: event 2 of actor A.
  */
+import { NONE } from "../../base/none.js";
 import type { Dot } from "../../versions/actor.js";
 import type { Decimal } from "../values/decimal.js";
 import type { Json } from "../values/json.js";
@@ -310,7 +311,7 @@ export interface Total {
 export const ABSENT: Kept = { kind: "absent" };
 /** Stands for an earlier value that is not kept. It is no JSON, so all releases read it as a value that is not known. */
 export const FORGOTTEN = { kind: "plain", json: "?" } as const;
-export const NO_EARLIER: readonly Earlier[] = [];
+export const NO_EARLIER: readonly Earlier[] = NONE;
 
 export function leafOf(entry: PathEntry): ChangeNode {
   return { entry, shape: undefined, children: undefined };
@@ -321,7 +322,16 @@ export function leafOf(entry: PathEntry): ChangeNode {
  * of them changed it.
  */
 export function boundOf(marks: Marks, removals: Marks, stamp: number): PathEntry {
-  return { marks, removals, isExact: false, isAbsent: false, stamp, earlier: NO_EARLIER, tally: undefined };
+  return {
+    marks,
+    removals,
+    isExact: false,
+    isAbsent: false,
+    stamp,
+    earlier: NO_EARLIER,
+    tally: undefined,
+    provenance: undefined,
+  };
 }
 
 /**

@@ -683,6 +683,11 @@ class Editor {
       isSettled: isLatest ? isSettled : undefined,
       purpose: PURPOSES[argument.action],
       hasHistory,
+      // These come from `options`. They are listed so that all kinds of write pass an object of one hidden class.
+      isBlind: undefined,
+      hasNoContext: undefined,
+      decides: undefined,
+      narrowed: undefined,
     };
     return besideConflicts(versions, written, rules, Object.assign(how, options)).map((each) => ({
       value: each.value,

@@ -98,7 +98,8 @@ export class Scrub {
       // pauses and compares again, and the scan of the records should not wait for that.
       this.#scope.start(this.#indexCheck.compare(partition, step.from, step.next ?? HASH_MAX, read));
       if (environment.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(last.hash);
-      yield* this.#addMissingEntries(read);
+      // The path of a write reads keys too, and V8 would discard its optimized code for a key with another hidden class.
+      yield* this.#addMissingEntries(read.map(({ id, hash }) => ({ id, hash, partition })));
     }
   }
 

@@ -10,6 +10,7 @@ import { compareBallots, NO_BALLOT, type Term } from "../../consensus/ballot.js"
 import { ballotIn, receiveRegister, type Register } from "../../consensus/register.js";
 import { judgeAccept, judgePrepare, judgeReadRound, type Standing, type Verdict } from "../../consensus/voting.js";
 import type { StorageError } from "../../ports/storage.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn, votedIn } from "../../replication/record.js";
 import type { Accept, Accepts, OwnerSaid, Prepare, Survey, Surveys } from "../../wire/register-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
@@ -142,7 +143,7 @@ export class Acceptor {
     const isPlain = promises.isOnDisk(partition, register.ballot) && !deleted.covers(key.id, register.stamp);
     const record = isPlain ? replica.glance(key) : undefined;
     if (record !== undefined) {
-      const refusal = this.#vote(key, record === "absent" ? undefined : bodyIn(record), register, proposer);
+      const refusal = this.#vote(key, isAbsent(record) ? undefined : bodyIn(record), register, proposer);
       return refusal === undefined ? replica.writer.replaceByVote(key, record, body, stored) : say(refusal);
     }
     // Abstain if the key belongs to a table of the DynamoDB API that was deleted. The proposer does not know of the
@@ -184,7 +185,7 @@ export class Acceptor {
   #report(key: KeyId, survey: Survey, say: Say): void {
     const { replica } = this.#options;
     const record = replica.glance(key);
-    if (record === "absent") return say(this.#said(key, survey, undefined, false));
+    if (isAbsent(record)) return say(this.#said(key, survey, undefined, false));
     if (record !== undefined)
       return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.isFlushed(key), true));
     // The record is not in memory. A read from disk returns the record as it was when the read began, and by the time

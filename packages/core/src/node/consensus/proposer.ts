@@ -14,6 +14,7 @@ import { receiptsMaxOf } from "../../consensus/past.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Register, type Value } from "../../consensus/register.js";
 import { isForLackOfRoom, Round } from "../../consensus/round.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
@@ -117,7 +118,7 @@ export class Proposer {
     const { environment, replica } = this.#options;
     const record = replica.glance(line.key);
     if (record !== undefined)
-      return this.#findBase(line, tenure, record === "absent" ? undefined : this.#copies.copy(bodyIn(record)));
+      return this.#findBase(line, tenure, isAbsent(record) ? undefined : this.#copies.copy(bodyIn(record)));
     replica.modify(
       line.key,
       (held) => {

@@ -8,7 +8,9 @@ import { CopyPool } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { NONE } from "../../base/none.js";
 import type { Clock } from "../../ports/clock.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn, digestIn } from "../../replication/record.js";
 import type { DigestSaid, KeyAsked } from "../../wire/shared/shared-messages.js";
 import { isInFrame, type Request } from "../api/request.js";
@@ -69,7 +71,6 @@ const ASK_ALL = { everyMs: 100, apartMs: 10, saved: 20 };
  */
 const BUSY_READS = 16;
 const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
-const NONE: readonly OtherOwner[] = [];
 /**
  * A read takes the fast path only if it has this much time until its deadline. After waiting for an unresponsive owner,
  * there must still be time for the general path.
@@ -118,7 +119,7 @@ export class FastReads<O extends Order> {
     if (others === undefined || needed > others.length + 1) return false;
     const record = replica.glance(request.key);
     if (record === undefined) return false;
-    const digest = record === "absent" ? undefined : digestIn(record);
+    const digest = isAbsent(record) ? undefined : digestIn(record);
     new FastRead(this, order, needed, done, digest, others).start(this.#firstOf(others, needed - 1, nowMs), nowMs);
     return true;
   }
@@ -195,7 +196,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   #isSplit = false;
   #hasUncached = false;
   #isSlow = false;
-  #asked = NONE;
+  #asked: readonly OtherOwner[] = NONE;
   /** The number of owners that were asked and have not answered. */
   #waiting = 0;
 
@@ -263,7 +264,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const theirs = status === "state" ? digest : undefined;
     if (theirs === this.#digest) return true;
     const record = this.reads.options.replica.glance(this.order.request.key);
-    if (record !== undefined) this.#digest = record === "absent" ? undefined : digestIn(record);
+    if (record !== undefined) this.#digest = isAbsent(record) ? undefined : digestIn(record);
     if (theirs === this.#digest) return true;
     this.#isSplit = true;
     return theirs === this.#first;
@@ -293,11 +294,11 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const { request } = this.order;
     const { replica } = this.reads.options;
     const record = replica.glance(request.key);
-    const isBack = replica.writer.rollbacks !== this.#rollbacks || (record === "absent" && this.#digest !== undefined);
+    const isBack = replica.writer.rollbacks !== this.#rollbacks || (isAbsent(record) && this.#digest !== undefined);
     if (record === undefined || isBack) return this.#goGeneral();
     this.#isAnswered = true;
     request.answeredAtMs = nowMs;
-    const merged = record === "absent" ? undefined : this.#copyOf(record);
+    const merged = isAbsent(record) ? undefined : this.#copyOf(record);
     this.done(ok({ merged, needed: this.needed, received: this.#agreeing, fallbacks: 0 }));
   }
 

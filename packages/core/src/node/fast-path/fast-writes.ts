@@ -7,6 +7,7 @@
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn, lifetimeIn } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
@@ -84,11 +85,11 @@ export class FastWrites {
     const { operation, receipt, passedOnMax } = version;
     // Every write is checked for an earlier attempt, because even a first attempt may be delivered twice.
     if (this.#mayBeDone(key, operation) || this.#mayBeDone(key, receipt)) return undefined;
-    const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
+    const known = isAbsent(record) ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
     if (attempts.isInterrupted(request)) return undefined;
-    const extension = extend?.(() => (record === "absent" ? EMPTY_STATE : states.decode(bodyIn(record))));
+    const extension = extend?.(() => (isAbsent(record) ? EMPTY_STATE : states.decode(bodyIn(record))));
     if (extend !== undefined && extension === undefined) return undefined;
     const writer = this.#writer;
     writer.reset();
@@ -137,7 +138,7 @@ export class FastWrites {
     { vector }: CausalContext,
   ): boolean {
     const before = this.#held;
-    if (record === "absent") {
+    if (isAbsent(record)) {
       before.clear();
       return vector.isEmpty;
     }

@@ -4,6 +4,7 @@
  * record is in memory. The new states that writes send are merged in the same way as if each had come in a `store`
  * message of its own.
  */
+import { isAbsent } from "../../ports/storage.js";
 import { digestIn } from "../../replication/record.js";
 import type { Message } from "../../wire/messages.js";
 import type { DigestSaid, KeyAsked, SharedRequest, StateGiven } from "../../wire/shared/shared-messages.js";
@@ -44,7 +45,7 @@ export class SharedService {
     const isServed = placements.isOwner(key.partition) && fence.serves(key.partition, asked);
     const record = isServed ? replica.glance(key) : undefined;
     if (record === undefined) return UNKNOWN;
-    return record === "absent" ? ABSENT : { status: "state", digest: digestIn(record) };
+    return isAbsent(record) ? ABSENT : { status: "state", digest: digestIn(record) };
   }
 
   /**
@@ -52,7 +53,7 @@ export class SharedService {
    * share an fsync.
    */
   #store(states: readonly StateGiven[], from: string, answer: (message: Message) => void): void {
-    const statuses: StoredStatus[] = states.map(() => "refused");
+    const statuses: StoredStatus[] = new Array<StoredStatus>(states.length).fill("refused");
     let left = states.length;
     for (let i = 0; i < states.length; i++) {
       this.#merge(states[i] as StateGiven, from, (status) => {

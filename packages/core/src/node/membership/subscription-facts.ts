@@ -7,6 +7,7 @@ import { ok } from "../../base/failure.js";
 import { readStamp, type Stamp } from "../../base/hlc.js";
 import { bucketProblem } from "../../base/names.js";
 import { parseLike, unlessMalformed } from "../../base/json-shape.js";
+import { NONE } from "../../base/none.js";
 import type { Reply } from "../api/api.js";
 import { subscriptionNameProblem } from "../api/subscriptions.js";
 import type { FactStore } from "./facts/fact-store.js";
@@ -59,8 +60,6 @@ interface SubscriptionFact extends SubscriptionName {
   readonly stamp: Stamp;
   readonly part: Partial<Parts>;
 }
-
-const NONE: readonly Subscription[] = [];
 
 export function fullNameOf({ bucket, name }: SubscriptionName): string {
   return `${bucket}/${name}`;

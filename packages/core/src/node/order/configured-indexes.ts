@@ -2,6 +2,7 @@
  * Derives index definitions from the buckets' settings, and caches them. Every write asks for its bucket's definitions,
  * and detects changes by object identity.
  */
+import { NONE } from "../../base/none.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import { shapeOf, type IndexShape } from "../../queries/index-keys.js";
@@ -25,8 +26,6 @@ interface Derived {
   readonly definitions: readonly IndexDefinition[];
   readonly unique: UniqueIndexes | undefined;
 }
-
-const NONE: readonly never[] = [];
 
 export class ConfiguredIndexes {
   readonly #derived = new WeakMap<BucketConfig, Derived>();

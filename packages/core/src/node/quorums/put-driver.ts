@@ -10,6 +10,7 @@
  */
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
+import { NONE } from "../../base/none.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import { PutAccumulator, type PutReply } from "../../quorum/put-accumulator.js";
 import type { InFlightEpoch } from "../../replication/in-flight-epochs.js";
@@ -235,7 +236,7 @@ export class PutDriver<T> implements StoreListener {
     const { request } = this.order;
     // While the partition's owners are not changing, the state can travel in one message with those of other writes.
     const stable = request.placement.all === this.#owners ? stableOwners.othersOf(request, nowMs) : undefined;
-    let withoutFallback = NONE;
+    let withoutFallback: readonly string[] = NONE;
     let at = 0;
     this.#phase = "replicating";
     this.#sentTo = this.#owners;
@@ -521,7 +522,6 @@ export class PutDriver<T> implements StoreListener {
 }
 
 const NOTHING = new Uint8Array();
-const NONE: readonly string[] = [];
 
 const OWNERS_UNKNOWN = fail(
   "quorum-not-met",

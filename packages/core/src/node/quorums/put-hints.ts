@@ -3,10 +3,9 @@
  * handoff then delivers from the coordinator's own record.
  */
 import type { KeyId } from "../../base/key-id.js";
+import { NONE } from "../../base/none.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Hints, TakenHints } from "../handoff/hints.js";
-
-const NONE: readonly never[] = [];
 
 export class PutHints {
   /** The owners for which this node keeps a hint. */

@@ -10,6 +10,7 @@ import { itemEntries } from "../../ordering/item-entries.js";
 import { behindKey, groupAt, keyAt, partitionOfGroup, spanOfPart } from "../../ordering/item-positions.js";
 import { PagePacker, type Holding, type PackedPage } from "../../ordering/owner-page.js";
 import { compareIn, cutBehind, isBeforeCut, isEmpty, restOf, within, type Span } from "../../ordering/span.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn, digestIn, unlistedIn, votedIn } from "../../replication/record.js";
 import { STABLE } from "../../ring/assignment.js";
 import type { AskPage } from "../../wire/messages.js";
@@ -227,7 +228,7 @@ export class PageWriter {
     if (read === undefined) {
       const record = replica.glance(key);
       if (record === undefined) return false;
-      if (record === "absent" || unlistedIn(record)) this.#passStale(key);
+      if (isAbsent(record) || unlistedIn(record)) this.#passStale(key);
       else this.#add(position, key, bodyIn(record), digestIn(record), votedIn(record) && registers.isFlushed(key));
       return true;
     }

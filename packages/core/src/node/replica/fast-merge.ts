@@ -3,6 +3,7 @@
  * simply replace its state. This can be decided from the encoded bytes (versions/plain/plain-state.ts), without
  * decoding, merging or encoding. All other states take the general path in replica.ts.
  */
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn, lifetimeIn } from "../../replication/record.js";
 import { NO_RECEIPTS } from "../../versions/plain/plain-receipts.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
@@ -23,7 +24,7 @@ export class FastMerge {
     const before = this.#held;
     const after = this.#arrived;
     if (!after.read(body)) return undefined;
-    if (record === "absent") return { record, body, lifetime: undefined, receipts: NO_RECEIPTS };
+    if (isAbsent(record)) return { record, body, lifetime: undefined, receipts: NO_RECEIPTS };
     if (!before.readToReplace(bodyIn(record)) || !after.replaces(before)) return undefined;
     const lifetime = this.actors.inForce(lifetimeIn(record));
     // If the arrived state has seen a dot of this node's lifetime of the key that the stored state lacks, this node has

@@ -6,6 +6,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { NONE } from "../../base/none.js";
 import { receiptsLeaving, receiptsSince } from "../../consensus/past.js";
 import { decodeRegister, hasSpans, isRegisterBody } from "../../consensus/register.js";
 import type { Journal } from "../../receipts/journal.js";
@@ -17,7 +18,7 @@ import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Change } from "./held.js";
 import type { States } from "./states.js";
 
-const NO_ADDITIONS: readonly Addition[] = [];
+const NO_ADDITIONS: readonly Addition[] = NONE;
 /**
  * Before a deduplication record moves from a key's state to the journal, a lookup in the journal checks whether it is
  * already there. One lookup can return many records, and a large state needs many lookups, so the work could grow

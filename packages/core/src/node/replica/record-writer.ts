@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { startsWith } from "../../base/bytes.js";
+import { NONE } from "../../base/none.js";
 import type { Primitives } from "../../base/primitives.js";
 import { idOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
@@ -11,6 +12,7 @@ import { isRegisterBody, isSameDelete, isTombstone } from "../../consensus/regis
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { KeyRoom } from "../../ports/memory-gauge.js";
 import type { EntryChanges, MetaWrite, Storage, RecordWrite, Reserve, StorageError } from "../../ports/storage.js";
+import { isAbsent } from "../../ports/storage.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { Addition } from "../../receipts/open-page.js";
 import {
@@ -84,8 +86,8 @@ export interface RecordWriterOptions {
 
 type Stored = (status: StoredStatus) => void;
 
-export const NO_META: readonly MetaWrite[] = [];
-const NO_RECORDS: readonly RecordWrite[] = [];
+export const NO_META: readonly MetaWrite[] = NONE;
+const NO_RECORDS: readonly RecordWrite[] = NONE;
 
 export class RecordWriter {
   readonly #options: RecordWriterOptions;
@@ -123,18 +125,27 @@ export class RecordWriter {
     const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.outlineOfOne(body);
-    if (before === "absent" && !this.#admitsKey(key, summary)) return done("full");
+    if (isAbsent(before) && !this.#admitsKey(key, summary)) return done("full");
     // The previous record `before` points into the store's memory, which the store's next operation may overwrite. So
     // everything must be read from it first.
-    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    const bodyBefore = isAbsent(before) ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
     const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);
     const number = this.#options.feedNumbers.of(key, old, body, digest);
-    const record = { body, digest, incomplete: false, lifetime, number };
+    const record = {
+      body,
+      digest,
+      incomplete: false,
+      lifetime,
+      reaped: undefined,
+      voted: undefined,
+      unlisted: undefined,
+      number,
+    };
     const entries = this.#options.entries.changes(key, old, record, isAlike);
-    const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
+    const kept = isAbsent(before) ? NO_RECORDS : overwritten.keep(key, before);
     const receipts = this.#leaving.ofPlain(key, replacement.receipts);
     trees.changed(key.partition, key.hash, old?.digest ?? NO_DIGEST, digest);
     const stored = this.#options.onChange(key, undefined, body, digest, done);
@@ -155,8 +166,8 @@ export class RecordWriter {
     const { primitives, trees, states, stats } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.summary(key.id, body);
-    if (before === "absent" && !this.#admitsKey(key, summary)) return done("full");
-    const bodyBefore = before === "absent" ? undefined : bodyIn(before);
+    if (isAbsent(before) && !this.#admitsKey(key, summary)) return done("full");
+    const bodyBefore = isAbsent(before) ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outline(bodyBefore);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
     const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);

@@ -12,6 +12,7 @@ import type { Term } from "../../consensus/ballot.js";
 import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
 import type { FeedCause } from "../../feeds/feed.js";
 import type { MetaWrite, ReadOutcome, RecordKey, Scanned, StoredRecord } from "../../ports/storage.js";
+import { isAbsent } from "../../ports/storage.js";
 import { decodeRecord, isPlainRecord, type LifetimeMark, type LocalRecord } from "../../replication/record.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { lifetimeAfterMerge } from "../../versions/write.js";
@@ -98,7 +99,7 @@ export class Replica {
     if (this.#busy.get(key.hash) !== undefined || placements.isSyncing(key.partition)) return undefined;
     if (this.#options.deleted.isUnswept(key.id)) return undefined;
     const record = storage.peek?.(addressOf(key));
-    return record === undefined || record === "absent" || isPlainRecord(record) ? record : undefined;
+    return record === undefined || isAbsent(record) || isPlainRecord(record) ? record : undefined;
   }
 
   /** Reads what this node has of a key. A tombstone that is about to be removed counts as absent. */

@@ -9,6 +9,7 @@ import { assert } from "../../base/assert.js";
 import { fail, WAYS_OUT } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { ampleMemory } from "../../base/memory-shares.js";
+import { NONE } from "../../base/none.js";
 import { Signal } from "../../base/task.js";
 import type { Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
@@ -163,8 +164,11 @@ export class WatchedStorage implements Storage {
     return this.#pendingBytes >= this.pendingBytesMax;
   }
 
-  apply(batch: Batch, done: (error: StorageError | undefined) => void): void {
-    if (this.#startRecord !== undefined && batch !== this.#startRecord && !isEmptyBatch(batch)) {
+  apply(given: Batch, done: (error: StorageError | undefined) => void): void {
+    // Every batch gets all fields. Otherwise each rare kind of batch would make V8 discard the store's optimized code.
+    const { drops, records, entries, heard, meta, reserve } = given;
+    const batch: Batch = { drops, records, entries, heard, meta, reserve };
+    if (this.#startRecord !== undefined && given !== this.#startRecord && !isEmptyBatch(batch)) {
       this.#recordStart();
       this.#refused();
       return done("full");
@@ -184,11 +188,14 @@ export class WatchedStorage implements Storage {
     if (this.#riders.length === 0) return this.#apply(batch, done);
     const riders = this.#riders.splice(0);
     const rank = rankOf(batch);
-    const meta = [...(batch.meta ?? []), ...riders.map(({ record }) => record)];
-    this.#apply({ ...batch, meta, reserve: rank === "value" ? undefined : rank }, (error) => {
-      done(error);
-      for (const rider of riders) rider.done(error);
-    });
+    const all = [...(meta ?? NONE), ...riders.map(({ record }) => record)];
+    this.#apply(
+      { drops, records, entries, heard, meta: all, reserve: rank === "value" ? undefined : rank },
+      (error) => {
+        done(error);
+        for (const rider of riders) rider.done(error);
+      },
+    );
   }
 
   /**

@@ -8,6 +8,7 @@
  */
 import { limits } from "../../base/limits.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
+import { isAbsent } from "../../ports/storage.js";
 import { bodyIn } from "../../replication/record.js";
 import type { PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
@@ -31,7 +32,7 @@ export function mayLackVersions({ placements, replica, states }: WriteParts, put
   // Last-write-wins keeps no siblings. A fallback coordinates only because the owners are silent, so it does not ask them.
   if (plan.mode === "lww" || !placements.isOwner(request.key.partition)) return false;
   const record = replica.glance(request.key);
-  return record === undefined || record === "absent" || !states.vectorOf(bodyIn(record)).dominates(context.vector);
+  return record === undefined || isAbsent(record) || !states.vectorOf(bodyIn(record)).dominates(context.vector);
 }
 
 /** Asks the other owners for their states, and ends as soon as one has all that the put's context covers, or all have responded. */

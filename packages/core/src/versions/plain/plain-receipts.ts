@@ -4,11 +4,12 @@
  */
 import { STAMP_MAX, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
+import { NONE } from "../../base/none.js";
 import { COUNTER_MAX } from "../actor.js";
 import { OPERATION_ID_BYTES } from "../operation.js";
 import type { Cursor } from "./cursor.js";
 
-export const NO_RECEIPTS: readonly Uint8Array[] = [];
+export const NO_RECEIPTS: readonly Uint8Array[] = NONE;
 export const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
 /**
  * The most deduplication records that a state may have on the fast path. The fast path compares the records of two

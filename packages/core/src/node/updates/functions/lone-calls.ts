@@ -8,6 +8,7 @@ import { computedHere, isOffloaded } from "../../../base/computation.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
 import { withReleases } from "../../../merging/record/release-0.2.js";
 import type { FunctionInput } from "../../../merging/write/versions-function.js";
+import { isAbsent } from "../../../ports/storage.js";
 import { digestIn } from "../../../replication/record.js";
 import type { KeyState } from "../../../versions/key-state.js";
 import { PlainState } from "../../../versions/plain/plain-state.js";
@@ -108,7 +109,7 @@ export class LoneCalls {
     if (judgesAttempt === true && operation !== undefined) return undefined;
     if (membership.clockDoubt !== undefined || kindRefusal(buckets, request) !== undefined) return undefined;
     const record = replica.glance(request.key);
-    if (record === undefined || record === "absent" || digestIn(record) !== found.digest) return undefined;
+    if (record === undefined || isAbsent(record) || digestIn(record) !== found.digest) return undefined;
     if (!this.#plain.read(found.body) || this.#plain.isDeleted) return undefined;
     const state = states.decode(found.body);
     if (seen !== undefined && !state.vector.equals(seen.context.vector)) return undefined;

@@ -7,6 +7,7 @@ import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
+import { isAbsent } from "../../../ports/storage.js";
 import { bodyIn, digestIn } from "../../../replication/record.js";
 import type { Dot } from "../../../versions/actor.js";
 import type { PastOperation } from "../../../versions/past-operation.js";
@@ -171,7 +172,7 @@ export class Rounds {
   /** This node's copy of the key, as the result of a read. It has no state unless the record is in memory. */
   #ownCopy({ key }: Request): ReadResult {
     const record = this.node.replica.glance(key);
-    if (record === undefined || record === "absent") return UNREAD;
+    if (record === undefined || isAbsent(record)) return UNREAD;
     return { merged: { body: bodyIn(record), digest: digestIn(record) }, needed: 1, received: 1, fallbacks: 0 };
   }
 
