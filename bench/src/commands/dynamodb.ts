@@ -12,6 +12,7 @@ import { cpuMicros } from "../cpu-time.js";
 import { IN_FLIGHT, repeat, timed } from "../measure.js";
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
+import { ratioOf, ratioText, type Ratio } from "../ratio.js";
 import { freePorts } from "../ports.js";
 import type { Goal } from "../summary.js";
 import { startNullNodes } from "../systems/null.js";
@@ -127,7 +128,7 @@ for (const call of Object.keys(calls) as Call[]) {
     pairs.push({ own, get, other });
     if (hasNull) nullPairs.push({ own: await bare.run(call, roundMs), other });
   }
-  const multiple = multipleOf(pairs);
+  const multiple = multipleOf(pairs).mean;
   lines.push(lineOf(call === "Query" ? `\`Query\` of ${PAGE} items` : `\`${call}\``, pairs));
   if (hasNull) lines.push(lineOf(`\`${call}\` on the baseline`, nullPairs));
   if (call === "Query") {
@@ -145,8 +146,11 @@ console.log(markdown(lines));
 for (const goal of goals) console.error(goalText(goal));
 if (flags.check && !goals.every(({ met }) => met)) process.exitCode = 1;
 
-function multipleOf(pairs: readonly Pair[]): number {
-  return median(pairs.map(({ own }) => own.perSecond)) / median(pairs.map(({ other }) => other.perSecond));
+function multipleOf(pairs: readonly Pair[]): Ratio {
+  return ratioOf(
+    pairs.map(({ own }) => own.perSecond),
+    pairs.map(({ other }) => other.perSecond),
+  );
 }
 
 function lineOf(request: string, pairs: readonly Pair[]): Record<string, string | number> {
@@ -154,7 +158,7 @@ function lineOf(request: string, pairs: readonly Pair[]): Record<string, string 
     request,
     "ops/s": median(pairs.map(({ own }) => own.perSecond)),
     "dynalite, ops/s": median(pairs.map(({ other }) => other.perSecond)),
-    "relative to dynalite": multipleOf(pairs).toFixed(2),
+    "relative to dynalite": ratioText(multipleOf(pairs)),
     "server CPU, µs": median(pairs.map(({ own }) => own.serverMicros)),
     "dynalite CPU, µs": median(pairs.map(({ other }) => other.serverMicros)),
   };

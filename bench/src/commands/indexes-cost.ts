@@ -5,7 +5,7 @@ import { Cluster } from "../cluster.js";
 import { failuresOf, IN_FLIGHT, measureLoad, repeat, shareOf, throughputOf, timed, type Measured } from "../measure.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
-import { ratioText } from "../ratio.js";
+import { ratioOf, ratioText } from "../ratio.js";
 import { atLeast, type Goal } from "../summary.js";
 import { byOwner, byState, issueKey, issueOf, ISSUES_OF_OWNER, PAGE, type Issue } from "./indexes-issues.js";
 
@@ -54,12 +54,12 @@ async function comparePages(issues: Documents<Issue>, { records, reads }: Option
   }
   const getMicros = 1e6 * median(gets.slice(reads));
   const pageMicros = 1e6 * median(pages.slice(reads));
-  const times = pageMicros / getMicros;
+  const times = ratioOf(pages.slice(reads), gets.slice(reads));
   console.log(`\nOne request at a time, medians of ${reads}.\n`);
   console.log(
-    markdown([{ "one `get`, µs": getMicros, [`a page of ${PAGE}, µs`]: pageMicros, ratio: times.toFixed(1) }]),
+    markdown([{ "one `get`, µs": getMicros, [`a page of ${PAGE}, µs`]: pageMicros, relative: ratioText(times) }]),
   );
-  return { what: `a page of ${PAGE}, in gets`, wanted: TIMES_MAX, reached: times, met: times <= TIMES_MAX };
+  return { what: `a page of ${PAGE}, in gets`, wanted: TIMES_MAX, reached: times.mean, met: times.mean <= TIMES_MAX };
 }
 
 async function compareUpdates(

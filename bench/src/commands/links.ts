@@ -6,6 +6,7 @@ import { positive, whole } from "../arguments.js";
 import { Cluster, KVORUM, runNode } from "../cluster.js";
 import { median } from "../median.js";
 import { machine, markdown, type Cells } from "../output.js";
+import { ratioOf, ratioText } from "../ratio.js";
 import { SlowLine } from "../slow-line.js";
 
 const IN_FLIGHT = 64;
@@ -64,7 +65,7 @@ for (let round = 0; round <= rounds; round++) {
 const lineOf = ([operation, all]: [string, number[]]): Cells => ({
   operation,
   "keys/s": median(all),
-  "relative to no link": (median(all) / median(rates.get(ALONE) ?? [])).toFixed(2),
+  "relative to no link": ratioText(ratioOf(all, rates.get(ALONE) ?? [])),
 });
 console.log(`${markdown([...rates].map(lineOf))}\n`);
 console.log(markdown([...others].map(([measurement, all]) => ({ measurement, median: median(all) }))));

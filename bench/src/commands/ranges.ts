@@ -9,6 +9,7 @@ import { Cluster } from "../cluster.js";
 import { repeat, timed } from "../measure.js";
 import { median } from "../median.js";
 import { goalText, machine, markdown } from "../output.js";
+import { ratioOf, ratioText, type Ratio } from "../ratio.js";
 
 const USAGE = `usage: npm run bench -- ranges [--items 10000,1000000] [--reads 3000] [--value-size 100] [--consistent] [--check]
 With --check, a missed goal gives exit code 1.`;
@@ -48,17 +49,16 @@ for (const size of sizes) {
       (start) => overHttp(`/v1/ranges/${BUCKET}/${size}?start=${start}&limit=${PAGE}`),
     ),
   };
-  for (const [through, { singleMs, pageMs }] of Object.entries(ways)) {
-    const times = pageMs / singleMs;
+  for (const [through, { singleMs, pageMs, times }] of Object.entries(ways)) {
     lines.push({
       items: size,
       through,
       "one `get`, µs": 1_000 * singleMs,
       [`a page of ${PAGE}, µs`]: 1_000 * pageMs,
-      ratio: times.toFixed(1),
+      relative: ratioText(times),
     });
     const what = `a page of ${size} items through ${through}, in single reads`;
-    goals.push({ what, wanted: TIMES_MAX, reached: times, met: times <= TIMES_MAX });
+    goals.push({ what, wanted: TIMES_MAX, reached: times.mean, met: times.mean <= TIMES_MAX });
   }
 }
 http.close();
@@ -76,7 +76,7 @@ async function compare(
   size: number,
   single: (sort: string) => Promise<unknown>,
   page: (start: string) => Promise<unknown>,
-) {
+): Promise<{ singleMs: number; pageMs: number; times: Ratio }> {
   const singles: number[] = [];
   const pages: number[] = [];
   for (let at = 0; at < 2 * reads; at++) {
@@ -84,7 +84,11 @@ async function compare(
     singles.push((await timed(() => single(sortAt(first))))[0]);
     pages.push((await timed(() => page(sortAt(first))))[0]);
   }
-  return { singleMs: 1_000 * median(singles.slice(reads)), pageMs: 1_000 * median(pages.slice(reads)) };
+  return {
+    singleMs: 1_000 * median(singles.slice(reads)),
+    pageMs: 1_000 * median(pages.slice(reads)),
+    times: ratioOf(pages.slice(reads), singles.slice(reads)),
+  };
 }
 
 async function afterStart(size: number): Promise<string> {

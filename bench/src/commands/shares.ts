@@ -12,6 +12,7 @@ import { oneOf, positive, subcommandFlags, whole } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { median } from "../median.js";
 import { markdown } from "../output.js";
+import { ratioOf, ratioText } from "../ratio.js";
 
 interface Flood {
   readonly seeds: readonly string[];
@@ -116,15 +117,18 @@ async function measure(): Promise<void> {
     all.push({ alone, beside, flood: await ask({}) });
   }
   const counted = all.slice(WARMUP_ROUNDS);
-  const ratio = median(counted.map(({ alone, beside }) => beside / alone));
+  const ratio = ratioOf(
+    counted.map(({ beside }) => beside),
+    counted.map(({ alone }) => alone),
+  );
   const line = {
     "write alone, ms": median(counted.map(({ alone }) => alone)).toFixed(1),
     [`beside ${inFlight} writes in flight, ms`]: median(counted.map(({ beside }) => beside)).toFixed(1),
-    "paired ratio": ratio.toFixed(1),
+    relative: ratioText(ratio),
     "the flood, ops/s": Math.round(median(counted.map((each) => each.flood))),
   };
   console.log(markdown([line]));
-  if (flags.check === true && ratio > RATIO_MAX) process.exitCode = 1;
+  if (flags.check === true && ratio.mean > RATIO_MAX) process.exitCode = 1;
 }
 
 await (process.argv[1] === fileURLToPath(import.meta.url) ? flood() : measure());

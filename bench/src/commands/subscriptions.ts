@@ -7,6 +7,7 @@ import { Cluster } from "../cluster.js";
 import { repeat, timed } from "../measure.js";
 import { median } from "../median.js";
 import { machineText, markdown } from "../output.js";
+import { ratioOf, ratioText } from "../ratio.js";
 
 const VALUE = "x".repeat(1024);
 const TIMEOUT_MS = 60_000;
@@ -45,7 +46,12 @@ for (let round = 1; round <= rounds; round++) all.push(await measure(round));
 const lineOf = (operation: string, figure: keyof Round) => ({
   operation,
   "keys/s": median(all.map((each) => each[figure])),
-  "paired ratio": median(all.map((each) => each[figure] / each.alone)).toFixed(2),
+  relative: ratioText(
+    ratioOf(
+      all.map((each) => each[figure]),
+      all.map((each) => each.alone),
+    ),
+  ),
 });
 const lines = [
   lineOf("`put` without a subscription", "alone"),

@@ -1,11 +1,13 @@
 /**
- * Posts over HTTP/1.1 on kept connections, one request at a time on each. The load shares the cores with the servers, and the client of `node:http`
+ * Sends requests over HTTP/1.1 on kept connections, one request at a time on each. The load shares the cores with the servers, and the client of `node:http`
  * takes about as much processor time for a request as a server does. That would hold back a system of several processes, but not one of a single thread.
  */
 import { connect, type Socket } from "node:net";
 
 export interface Answer {
   readonly status: number;
+  /** The status line and the headers. */
+  readonly head: string;
   /** Valid until the next request. */
   readonly body: Buffer;
 }
@@ -24,21 +26,33 @@ export const DYNAMODB_HEADERS = [
   .map((line) => `${line}\r\n`)
   .join("");
 
+/** The sockets of all such clients, to tell them from those of other callers in this process. */
+export const bareSockets = new WeakSet<Socket>();
+
 export class BareClient {
   readonly #idle: Connection[] = [];
-  readonly #head: string;
+  readonly #fixed: string;
 
   /** `fixed`: the header lines that every request has. */
   constructor(
     private readonly port: number,
     fixed: string,
   ) {
-    this.#head = `POST / HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\n${fixed}`;
+    this.#fixed = `host: 127.0.0.1:${port}\r\n${fixed}`;
+  }
+
+  post(headers: string, body: string): Promise<Answer> {
+    return this.send("POST", "/", headers, body);
   }
 
   /** `headers`: lines that end in CRLF. They and the body are ASCII. */
-  post(headers: string, body: string): Promise<Answer> {
-    return this.#take().ask(`${this.#head}${headers}content-length: ${body.length}\r\n\r\n${body}`);
+  send(method: string, path: string, headers: string, body: string): Promise<Answer> {
+    const head = `${method} ${path} HTTP/1.1\r\n${this.#fixed}${headers}content-length: ${body.length}`;
+    return this.#take().ask(`${head}\r\n\r\n${body}`);
+  }
+
+  close(): void {
+    for (const { socket } of this.#idle.splice(0)) socket.destroy();
   }
 
   #take(): Connection {
@@ -56,7 +70,7 @@ class Connection {
   usedAtMs = 0;
   #bytes = Buffer.allocUnsafe(ANSWER_BYTES_FIRST);
   #length = 0;
-  #head: { readonly status: number; readonly bodyAt: number; readonly end: number } | undefined;
+  #head: (Omit<Answer, "body"> & { readonly bodyAt: number; readonly end: number }) | undefined;
   #waiting: { resolve(answer: Answer): void; reject(error: Error): void } | undefined;
 
   /** After each answer, it joins `idle`. */
@@ -66,6 +80,7 @@ class Connection {
   ) {
     const onread = { buffer: () => this.#room(), callback: (length: number) => (this.#receive(length), true) };
     this.socket = connect({ host: "127.0.0.1", port, noDelay: true, onread });
+    bareSockets.add(this.socket);
     this.socket.on("error", (error) => this.#waiting?.reject(error));
     this.socket.on("close", () => this.#waiting?.reject(new Error("the server has closed the connection")));
   }
@@ -84,8 +99,8 @@ class Connection {
     this.#length += length;
     if (this.#head === undefined) this.#readHead();
     if (this.#head === undefined || this.#length < this.#head.end) return;
-    const { status, bodyAt, end } = this.#head;
-    this.#waiting?.resolve({ status, body: this.#bytes.subarray(bodyAt, end) });
+    const { status, head, bodyAt, end } = this.#head;
+    this.#waiting?.resolve({ status, head, body: this.#bytes.subarray(bodyAt, end) });
     this.#head = undefined;
     this.#length = 0;
     this.usedAtMs = performance.now();
@@ -96,8 +111,9 @@ class Connection {
     const end = this.#bytes.subarray(0, this.#length).indexOf("\r\n\r\n", 0, "latin1");
     if (end < 0) return;
     const head = this.#bytes.toString("latin1", 0, end);
-    const length = /\r\ncontent-length: *(\d+)/i.exec(head)?.[1];
+    const status = Number(head.slice(9, 12));
+    const length = status === 204 ? 0 : /\r\ncontent-length: *(\d+)/i.exec(head)?.[1];
     if (length === undefined) this.socket.destroy(new Error(`an answer without a length: ${head}`));
-    else this.#head = { status: Number(head.slice(9, 12)), bodyAt: end + 4, end: end + 4 + Number(length) };
+    else this.#head = { status, head, bodyAt: end + 4, end: end + 4 + Number(length) };
   }
 }

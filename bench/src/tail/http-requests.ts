@@ -2,10 +2,8 @@
  * The requests of a plain HTTP caller. It keeps connections alive, opens a new one whenever all are busy, and retries nothing but a write
  * whose condition has failed.
  */
-import { Agent, request, type IncomingMessage } from "node:http";
-import type { Socket } from "node:net";
-import { text } from "node:stream/consumers";
 import { issueKey, issueOf, PAGE, type Issue } from "../commands/indexes-issues.js";
+import { BareClient } from "../systems/bare-client.js";
 import { ISSUES, STRONG } from "./client-requests.js";
 import { checkPage, Conflict, Failed, retried, viewed, type Keys, type Requests } from "./requests.js";
 
@@ -15,31 +13,26 @@ interface Read {
 }
 
 export class HttpCaller {
-  /** As Node's global agent, it closes an idle connection before the server does. */
-  readonly #agent = new Agent({ keepAlive: true, timeout: 5_000 });
-  readonly sockets = new WeakSet<Socket>();
+  readonly #clients = new Map<string, BareClient>();
 
   /** `url`: of the node that gets the next requests. */
   constructor(public url: string) {}
 
   /** @throws Failed if the status is not one of success. */
   async send(method: string, path: string, body?: object, headers: Record<string, string> = {}) {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { method, agent: this.#agent, headers: { "content-type": "application/json", ...headers } };
-      request(`${this.url}/v1/${path}`, options, resolve)
-        .on("socket", (socket) => this.sockets.add(socket))
-        .on("error", reject)
-        .end(body && JSON.stringify(body));
-    });
-    const status = response.statusCode ?? 0;
-    const received = await text(response);
-    if (status === 412) throw new Conflict();
-    if (status >= 300) throw new Failed(`HTTP ${status}`, received);
-    return { body: received, context: String(response.headers["kvorum-context"]) };
+    const client = this.#clients.getOrInsertComputed(this.url, (url) => new BareClient(Number(new URL(url).port), ""));
+    const lines = Object.entries({ "content-type": "application/json", ...headers }).map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    );
+    const answer = await client.send(method, `/v1/${path}`, lines.join(""), body ? JSON.stringify(body) : "");
+    const received = answer.body.toString();
+    if (answer.status === 412) throw new Conflict();
+    if (answer.status >= 300) throw new Failed(`HTTP ${answer.status}`, received);
+    return { body: received, context: /\r\nkvorum-context: *(.*)/i.exec(answer.head)?.[1] ?? "" };
   }
 
   close(): void {
-    this.#agent.destroy();
+    for (const client of this.#clients.values()) client.close();
   }
 }
 

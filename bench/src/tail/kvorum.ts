@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import type * as Client from "@kvorum/client";
 import type { Child } from "../child.js";
 import { Cluster, until, type ClusterDocument } from "../cluster.js";
+import { bareSockets } from "../systems/bare-client.js";
 import { busiestPort } from "./busiest-port.js";
 import { clientRequests, fill, ISSUES } from "./client-requests.js";
 import { HttpCaller, httpRequests } from "./http-requests.js";
@@ -61,7 +62,7 @@ export async function startKvorum(title: string, checkout: string, options: Kvor
       if (earlier.length === (isLeaving ? 1 : turns)) return undefined;
       const inUse =
         overUrls &&
-        nodeAt(await busiestPort((socket) => !http.sockets.has(socket) && nodeAt(socket.remotePort) !== undefined));
+        nodeAt(await busiestPort((socket) => !bareSockets.has(socket) && nodeAt(socket.remotePort) !== undefined));
       const spared = [...running.keys()].filter((node) => !earlier.some((victim) => victim.node === node));
       const node = found(spared.find((each) => each === inUse) ?? spared[0]);
       // The HTTP caller moves to a node that is neither the next victim nor the last, and gets time to end its requests at the old one.
