@@ -7,6 +7,7 @@ import { versionsForReaders } from "../../merging/copies/for-readers.js";
 import { disclosureOf } from "../../merging/record/codec.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { withoutFingerprints } from "../../versions/retries.js";
+import { compareSiblings, type Sibling } from "../../versions/sibling.js";
 import type { States } from "../replica/states.js";
 
 /** How many bytes of results are remembered. Making one costs more than the rest of a read, and keys are read again. */
@@ -32,10 +33,8 @@ export class ReadersStates {
     if (known !== undefined) return known;
     const { states } = this;
     const { siblings, vector } = states.decode(body);
-    const given = states.encode({
-      siblings: versionsForReaders(siblings, states.primitives).map(withoutFingerprints),
-      vector,
-    });
+    const shown = versionsForReaders(siblings, states.primitives).map(withoutFingerprints);
+    const given = states.encode({ siblings: inOrder(shown), vector });
     if (digest !== undefined) this.#remember(digest, given);
     return given;
   }
@@ -50,4 +49,13 @@ export class ReadersStates {
       this.#rememberedBytes -= length + ENTRY_BYTES;
     }
   }
+}
+
+/**
+ * A faulty member can give two versions one dot. If they differ only in what a reader does not get, they would be equal
+ * or out of order, and no client could decode the state.
+ */
+function inOrder(siblings: readonly Sibling[]): Sibling[] {
+  const sorted = siblings.toSorted(compareSiblings);
+  return sorted.filter((each, at) => at === 0 || compareSiblings(sorted[at - 1] as Sibling, each) !== 0);
 }
