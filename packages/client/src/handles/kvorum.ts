@@ -39,6 +39,7 @@ import { KvorumError, ValidationError } from "../base/errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 import type { Lock } from "./locks/lock.js";
 import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
+import type { Device } from "../editing/offline/device.js";
 import { LocalData, offlineOf, type Offline } from "../editing/offline/local-data.js";
 import type { OfflineStore } from "../base/offline-store.js";
 import { LwwAdvice } from "../values/resolvers/lww.js";
@@ -431,6 +432,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    */
   noteOpen(editor: OpenEditor): () => void {
     return this.#transport.state.editors.add(editor);
+  }
+
+  /** @internal The offline store in which a Yjs provider keeps its local copy, if the client has the option `offline`. */
+  offlineDevice(): Device | undefined {
+    return LocalData.of(this.#transport)?.device;
   }
 
   /**

@@ -8,6 +8,19 @@ import type * as Y from "yjs";
 
 export type ProviderStatus = "connecting" | "connected" | "disconnected";
 
+/** Whether a Yjs document's changes are safe, in the terms that an editor of a JSON document uses. */
+export interface ProviderState {
+  /**
+   * `loading` until the document has come from the cluster or from the device, and `unsaved` while it has changes that
+   * the cluster is not known to have.
+   */
+  readonly status: "loading" | "saved" | "unsaved";
+  /** Whether a reload would lose nothing, because all edits are saved or, with the option `offline`, on the device. */
+  readonly isKept: boolean;
+  /** Why the last attempt to load, save or keep the document has failed, also in an outage. */
+  readonly error: Error | undefined;
+}
+
 /** The events of a provider, with their listeners. */
 export interface ProviderEvents {
   status: (event: { status: ProviderStatus }) => void;
@@ -23,6 +36,13 @@ export interface ProviderEvents {
    * document.
    */
   saved: (isSaved: boolean) => void;
+  /** Emitted when the provider's property `state` has changed. */
+  state: (state: ProviderState) => void;
+  /**
+   * Emitted when `kv.offline.discard()` has dropped changes that the Y.Doc has, in any tab. Yjs cannot take them out, so
+   * the provider has ended. Open the document again with a new Y.Doc.
+   */
+  discarded: () => void;
   /**
    * Emitted for problems such as a stored item that is not a valid Yjs update, a document that was deleted or restored
    * from a backup, or an error that is not temporary, like a missing permission. The provider keeps trying, unless it

@@ -43,7 +43,7 @@ export class Outbox {
   /**
    * True until the provider has loaded the stored document for the first time. The Y.Doc's updates are not queued for
    * saving before that, because the load finds out what the cluster lacks, and queues only that. Otherwise a copy of
-   * the document on the device, which a library such as y-indexeddb applies at the start, would be sent in full.
+   * the document on the device, which is applied at the start, would be sent in full.
    */
   isWaiting = true;
   /**
@@ -170,7 +170,8 @@ export class Outbox {
   }
 
   readonly #onUpdate = (update: Uint8Array, origin: unknown, _: Y.Doc, { local }: Y.Transaction): void => {
-    if (origin === this.origin || this.isWaiting) return;
+    if (origin === this.origin) return;
+    if (this.isWaiting) return this.onChange();
     if (local || this.marks.in([update]).length === 0) return this.add([{ update, isEdit: this.#isEdit }]);
     this.hasCopyInDoubt = true;
     this.onChange();

@@ -1,15 +1,17 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Keeps a Y.Doc in sync with its stored updates, across any outage, until the provider is destroyed. */
-import { KvorumError, type Kvorum } from "@kvorum/client";
+import { KvorumError, ValidationError, type Kvorum } from "@kvorum/client";
 import { refuseUnknown } from "@kvorum/client/internal";
 import { Awareness } from "y-protocols/awareness";
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { pageGuard } from "../base/platform/page-guard.js";
 import { markRaw } from "../base/reactivity.js";
 import { now } from "../base/waits/time.js";
 import { Chore, codeOf, isOverShare, isTemporary } from "./chore.js";
-import { emitSyncOn, Events, type ProviderEvents, type ProviderStatus } from "./events.js";
+import { emitSyncOn, Events, type ProviderEvents, type ProviderState, type ProviderStatus } from "./events.js";
 import type { Entries, Item } from "./items.js";
+import { LocalCopy } from "./local-copy.js";
+import { leftBehindIn } from "./pieces.js";
 import { PRESENCE, Presence } from "./presence.js";
 import { Saver } from "./saver.js";
 import { checkDoc, checkYjs, StoredDoc } from "./stored-doc.js";
@@ -24,19 +26,19 @@ export interface ProviderOptions {
   /** With `true`, the provider stores neither the document's changes nor the user's cursor. */
   readonly readOnly?: boolean | undefined;
   /**
-   * By default, the browser asks the user to confirm before leaving a page whose changes are not stored in the cluster.
-   * Pass `false` if your page keeps the changes on the device, such as in IndexedDB, and shows its own prompt while
-   * that copy is incomplete.
+   * By default, the browser asks the user to confirm before leaving a page whose changes are neither stored in the
+   * cluster nor kept by the client's option `offline`. Pass `false` if your page shows a prompt of its own.
    */
   readonly askBeforeLeaving?: boolean | undefined;
 }
 
-type ChoreName = "follow" | "publish" | "compact" | "erase";
+type ChoreName = "follow" | "publish" | "compact" | "erase" | "deliver";
 
 /**
  * The timing of each background job, in milliseconds: the least and the most delay before it runs, and the longest
  * pause after a failure. `follow` watches the document, `publish` writes the user's cursor, and `compact` merges the
- * stored updates into one. `erase` does that too once the user pauses, if they have deleted content. Each pause after a failure is shortened at random, by up to half.
+ * stored updates into one. `erase` does that too once the user pauses, if they have deleted content. `deliver` looks for
+ * changes that closed tabs have left on the device. Each pause after a failure is shortened at random, by up to half.
  */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
@@ -44,6 +46,7 @@ const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   // The delay is random, so that the users of one document seldom compact it at the same time.
   compact: [500, 1_500, 300_000],
   erase: [1_000, 1_500, 300_000],
+  deliver: [5_000, 5_000, 60_000],
 };
 
 /**
@@ -54,6 +57,9 @@ const QUIET_MS = { least: 2_000, most: 30_000, perByte: 0.02 };
 
 /** The browser's window, for its `pagehide` event. Other runtimes, such as Node.js, may lack these methods. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
+
+/** The documents that have changes which their user has discarded. */
+const discarded = new WeakSet<Y.Doc>();
 
 /**
  * Stores a Yjs document under one key of an ordered bucket, and shares its changes and cursors with all who have it
@@ -75,6 +81,7 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #stored: StoredDoc;
   readonly #presence: Presence;
   readonly #saver: Saver;
+  readonly #copy: LocalCopy | undefined;
   readonly #chores: Record<ChoreName, Chore>;
   /**
    * Aborted when the provider stops, after `destroy` or because its client is closed. That ends all its work except
@@ -96,6 +103,12 @@ export class KvorumProvider implements AsyncDisposable {
   #hasLoaded = false;
   /** The value of the property `saved` that the last `saved` event has reported, so that only changes are emitted. */
   #wasSaved = false;
+  #state: ProviderState = { status: "loading", isKept: true, error: undefined };
+  #reportedState = this.#state;
+  /** The last failures of watching and of saving the document, until each has succeeded again. */
+  readonly #failures: Partial<Record<"follow" | "save", Error | undefined>> = {};
+  /** Whether the program knows nothing of this provider, which only sends changes that were left on the device. */
+  #isHidden = false;
   #destroyed: Promise<void> | undefined;
   #writtenAtMs = 0;
 
@@ -106,6 +119,8 @@ export class KvorumProvider implements AsyncDisposable {
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     refuseUnknown("KvorumProvider", options, ["awareness", "connect", "readOnly", "askBeforeLeaving"]);
     checkDoc(doc);
+    if (discarded.has(doc))
+      throw new ValidationError("bad-parameter", "this Y.Doc has changes that were discarded: use a new one");
     this.doc = doc;
     this.#isReadOnly = Boolean(options.readOnly);
     this.#guardPage = options.askBeforeLeaving === false ? undefined : pageGuard();
@@ -114,6 +129,7 @@ export class KvorumProvider implements AsyncDisposable {
     this.#ownsAwareness = options.awareness === undefined;
     this.awareness = options.awareness ?? new Awareness(doc);
     this.#presence = new Presence(this.awareness, this.#stored.items, this.#stored.invalid);
+    this.#copy = this.#copyOn(kv, bucket, key);
     this.#saver = new Saver({
       doc,
       stored: this.#stored,
@@ -126,6 +142,7 @@ export class KvorumProvider implements AsyncDisposable {
         // read never tries to.
         this.#chores.compact.ask();
         this.#writtenAtMs = now();
+        this.#failures.save = undefined;
         if (hasDeleted && doc.gc) this.#chores.erase.ask();
         this.#chores.publish.permitted();
       },
@@ -144,6 +161,7 @@ export class KvorumProvider implements AsyncDisposable {
       publish: chore("publish", () => this.#publish()),
       compact: chore("compact", () => this.#compact()),
       erase: chore("erase", () => this.#erase()),
+      deliver: chore("deliver", () => this.#deliver(kv)),
     };
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
@@ -195,6 +213,26 @@ export class KvorumProvider implements AsyncDisposable {
     return this.#saver.isSaved;
   }
 
+  /** Whether the user's changes are saved or kept, and if not, why. It is the same object until one of these changes. */
+  get state(): ProviderState {
+    const copy = this.#copy;
+    const { isWaiting } = this.#saver.outbox;
+    const isUnsaved = isWaiting ? (copy?.hasEdits ?? this.#saver.isOwing) : !this.saved;
+    const status = isUnsaved ? "unsaved" : isWaiting && copy?.isFound !== true ? "loading" : "saved";
+    const isKept = copy?.isKept ?? !isUnsaved;
+    const error = copy?.device.closure ?? copy?.storeError ?? this.#failure;
+    const known = this.#state;
+    if (status !== known.status || isKept !== known.isKept || error !== known.error)
+      this.#state = { status, isKept, error };
+    return this.#state;
+  }
+
+  /** A refusal says more than an outage. */
+  get #failure(): Error | undefined {
+    const { save, follow } = this.#failures;
+    return save === undefined || (isTemporary(save) && follow !== undefined) ? follow : save;
+  }
+
   on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
     this.#events.add(name, listener, false);
   }
@@ -240,14 +278,17 @@ export class KvorumProvider implements AsyncDisposable {
    */
   flush(): Promise<void> {
     if (this.#destroyed !== undefined) return this.#destroyed;
-    this.#hurryFirstLoad();
-    return this.#saver.flush();
+    const flush = (): Promise<void> => {
+      this.#hurryFirstLoad();
+      return this.#saver.flush();
+    };
+    return this.#copy !== undefined && !this.#hasLoaded ? this.#copy.loaded.then(flush) : flush();
   }
 
   /**
    * Saves the remaining changes, removes the user's cursor, and stops the provider. During an outage it does not wait,
-   * but rejects when an attempt to save fails. The provider then still saves the changes when the outage ends, unless
-   * the client is closed first, or an error occurs that is not temporary.
+   * but rejects when an attempt to save fails, unless the option `offline` keeps the changes. The provider then still
+   * saves them when the outage ends, unless the client is closed first, or an error occurs that is not temporary.
    */
   destroy(): Promise<void> {
     if (this.#destroyed === undefined) {
@@ -264,14 +305,14 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   async #destroy(): Promise<void> {
-    this.#saver.outbox.detach();
+    this.#detach();
     this.#saver.resume();
-    this.doc.off("destroy", this.#onDocDestroyed);
-    this.awareness.off("update", this.#onAwareness);
     const { publish, compact, erase } = this.#chores;
     const leaving = this.synced ? publish.hurry().then(() => this.#presence.withdraw()) : undefined;
     let isOutage = false;
     try {
+      if (this.#copy !== undefined && !this.#hasLoaded) await this.#copy.loaded;
+      if (this.#saver.outbox.isWaiting && this.#copy?.hasEdits === false) return;
       this.#hurryFirstLoad();
       await this.#saver.finish(false);
       // If a compaction (a merge of the stored updates into one) is scheduled, run it now. Otherwise a document that
@@ -280,7 +321,7 @@ export class KvorumProvider implements AsyncDisposable {
       await erase.hurry();
     } catch (error) {
       isOutage = isTemporary(error);
-      throw error;
+      if (!isOutage || (await this.#copy?.keep()) !== true) throw error;
     } finally {
       await leaving;
       const reason = new KvorumError("closed", "the provider is destroyed");
@@ -289,11 +330,77 @@ export class KvorumProvider implements AsyncDisposable {
     }
   }
 
+  #detach(): void {
+    this.#saver.outbox.detach();
+    this.#copy?.detach();
+    this.doc.off("destroy", this.#onDocDestroyed);
+    this.awareness.off("update", this.#onAwareness);
+  }
+
+  /** Undefined without the client's option `offline`. `kv` may be a program's own wrapper, which lacks the method. */
+  #copyOn(kv: Partial<Kvorum<boolean>>, bucket: string, key: string): LocalCopy | undefined {
+    const device = kv.offlineDevice?.();
+    if (device === undefined) return undefined;
+    const abandon = (reason: Error): void => {
+      this.#destroyed ??= Promise.resolve();
+      this.#detach();
+      this.#end(reason);
+    };
+    const stopListening = device.onClosure(() => {
+      abandon(device.closure as Error);
+      this.#events.emit("error", device.closure as Error);
+      this.#report();
+    });
+    this.#ended.signal.addEventListener("abort", stopListening);
+    return new LocalCopy(device, {
+      doc: this.doc,
+      bucket,
+      key,
+      origin: this,
+      isReadOnly: this.#isReadOnly,
+      apply: (updates) => this.#apply(updates),
+      isApplying: () => this.#saver.outbox.isApplying,
+      takesChanges: () => this.#destroyed === undefined || this.#saver.outbox.isWaiting,
+      failure: () => this.#failure,
+      onChange: () => this.#onSaverChange(),
+      onDiscarded: () => {
+        discarded.add(this.doc);
+        abandon(new KvorumError("closed", "the provider's changes were discarded"));
+        this.#events.emit("discarded", undefined);
+      },
+      onErased: () => {
+        if (this.#isHidden || this.#destroyed !== undefined)
+          abandon(new KvorumError("closed", "the provider's changes were erased from the device"));
+        else this.#report();
+      },
+    });
+  }
+
+  /** Sends what closed tabs have left on the device, of this document and of the others in its bucket. */
+  async #deliver(kv: Kvorum<boolean>): Promise<void> {
+    const copy = this.#copy;
+    if (copy === undefined || this.#isReadOnly || this.#isHidden || !this.synced) return;
+    await copy.adopt(() => this.saved);
+    const keys = await leftBehindIn(copy.device, copy.bucket).catch(() => []);
+    if (this.#stopped.signal.aborted) return;
+    for (const key of keys) {
+      const hidden = new KvorumProvider(kv, copy.bucket, key, new Y.Doc());
+      hidden.#isHidden = true;
+      hidden.awareness.setLocalState(null);
+      // A refusal is stored with the changes, where `kv.offline.pending()` finds it.
+      hidden.on("error", () => {});
+      const end = (): void => hidden.#end(new KvorumError("closed", "the provider is destroyed"));
+      hidden.flush().then(end, end);
+    }
+    this.#chores.deliver.ask();
+  }
+
   /** Makes one last attempt to save, and ends the provider, because its client is being closed. */
   async #close(): Promise<void> {
     try {
       await (this.#stopped.signal.aborted ? this.#saver.finish(false) : this.destroy());
     } catch (error) {
+      if ((await this.#copy?.keep()) === true) return;
       if (isTemporary(error)) this.#events.emit("error", error as Error);
       throw error;
     } finally {
@@ -307,6 +414,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   /** Loads and watches the document, until that fails, `disconnect` is called, or the provider stops. */
   async #follow(): Promise<void> {
+    // The first load finds out which changes the cluster lacks, so the document must have those from the device by then.
+    if (this.#copy !== undefined) await this.#copy.loaded;
     if (!this.#saver.isFollowed) return;
     const connection = (this.#connection = new AbortController());
     const { signal } = connection;
@@ -377,8 +486,14 @@ export class KvorumProvider implements AsyncDisposable {
     this.#saver.entries = entries;
     this.#isSynced = true;
     this.#hasLoaded = true;
-    const { follow, publish } = this.#chores;
+    const { follow, publish, deliver } = this.#chores;
     follow.recovered();
+    this.#failures.follow = undefined;
+    if (this.#copy !== undefined) {
+      this.#copy.device.noteReached();
+      deliver.ask();
+      void deliver.hurry();
+    }
     // Set the local awareness state again, to advance the counter that Yjs sends with it. Other clients ignore a state
     // whose counter is 0, or whose counter they have seen already.
     if (this.#destroyed === undefined) this.awareness.setLocalState(this.awareness.getLocalState());
@@ -425,6 +540,11 @@ export class KvorumProvider implements AsyncDisposable {
     // Exceeding the user's limit of requests is reported only if that keeps the document from being loaded or watched
     // (`follow`). Other work, such as saving, is merely delayed by it.
     const isSlowed = isOverShare(error) && work !== "follow";
+    if ((work === "save" || work === "follow") && !isHarmless) {
+      this.#failures[work] = error;
+      if (error instanceof KvorumError && !isTemporary(error) && code !== "closed") this.#copy?.noteRefused(error);
+      this.#report();
+    }
     if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
     if (code === "closed" || (this.#stopped.signal.aborted && !isTemporary(error))) return this.#end(error);
     if (work !== "follow") return;
@@ -434,10 +554,19 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   #onSaverChange(): void {
-    this.#guardPage?.(this.#saver.isOwing && !this.#ended.signal.aborted);
-    if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
+    if (this.saved && !this.#ended.signal.aborted) {
+      this.#failures.save = undefined;
+      this.#copy?.noteSaved();
+    }
+    this.#report();
     const { aborted, reason } = this.#stopped.signal;
     if (aborted && !this.#saver.isOwing) this.#end(reason as Error);
+  }
+
+  #report(): void {
+    this.#guardPage?.(this.#saver.isOwing && this.#copy?.isKept !== true && !this.#ended.signal.aborted);
+    if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
+    if (this.#reportedState !== this.state) this.#events.emit("state", (this.#reportedState = this.state));
   }
 
   readonly #onAwareness = (changes: Record<"added" | "updated" | "removed", number[]>): void => {
@@ -474,6 +603,7 @@ export class KvorumProvider implements AsyncDisposable {
   #end(reason: Error): void {
     this.#ended.abort(reason);
     this.#leaveClient?.();
+    this.#copy?.close();
     this.#guardPage?.(false);
     this.#stop(reason);
     this.#saver.waiters.settle(reason);

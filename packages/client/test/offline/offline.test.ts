@@ -483,7 +483,7 @@ describe("I1645: a record", () => {
     await expect(first.list.flush()).rejects.toMatchObject({ code: "forbidden" });
     const error = expect.objectContaining({ code: "forbidden" });
     const soup = { bucket: "dishes", key, sort: "soup", value: { ...SOUP, votes: 1 }, error };
-    const tea = { ...soup, sort: "tea", value: undefined };
+    const tea = { ...soup, sort: "tea", value: undefined, deleted: expect.objectContaining({ votes: 0 }) };
     await until(async () => expect(await first.kv.offline.pending()).toEqual([soup, tea]));
 
     // This page has not even opened the bucket.

@@ -6,6 +6,8 @@ import * as Y from "yjs";
 import { Kvorum } from "../../src/handles/kvorum.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/port/around.js";
+import { ClientState } from "../../src/port/client-state.js";
+import type { Transport } from "../../src/port/transport.js";
 import { OwnWritesTransport } from "../../src/transports/own-writes.js";
 
 export const BUCKET = "texts";
@@ -21,6 +23,7 @@ export interface Request {
 
 export interface Line {
   readonly kv: Kvorum;
+  readonly transport: Transport;
   readonly requests: Request[];
   /** Runs in place of each request, which `send` makes. */
   around: (request: Request, send: () => Promise<unknown>) => Promise<unknown>;
@@ -47,12 +50,15 @@ export async function openRoom() {
   await admin.configure(BUCKET, { ordered: true });
   const items = admin.bucket(BUCKET, { codec: bytes() }).collection(KEY);
 
-  function line(): Line {
+  /** With `hasOwnState`, the client shares neither its offline store nor its open providers with the node's others. */
+  function line(hasOwnState = false): Line {
     let failure: Error | undefined;
     const waiting = new Set<(error: Error) => void>();
     const transport = new TransportAround(node);
+    if (hasOwnState) Object.defineProperty(transport, "state", { value: new ClientState() });
     const made: Line = {
       kv: new Kvorum(new OwnWritesTransport(transport), { timeout: PATIENT.timeout }),
+      transport,
       requests: [],
       around: (_, send) => send(),
       fail(error) {

@@ -12,6 +12,7 @@ import { type Locks } from "./locks.js";
 import { OWNER_KEY, Records, TRUST_KEYS, type Owner, type Unsent, DATA_KEYS } from "./records.js";
 import { ENTRIES, type Entry, type OfflineStore, type OwnStore } from "../../base/offline-store.js";
 import { DISPUTED } from "../editor-device.js";
+import { Texts } from "./texts.js";
 import { UserStores } from "./user-stores.js";
 import { SharedStore, type Listener, type StoreEvent } from "./shared-store.js";
 
@@ -24,6 +25,7 @@ const NO_LOCKS = "this page has no Web Locks, without which two tabs could send 
 
 export class Device {
   readonly records: Records;
+  readonly texts = new Texts();
   /**
    * Counts the calls of `erase`, which removes the user's data from the offline store, as at sign-out. An editor notes
    * this number when it is opened, and writes nothing more to that store once the number has changed.

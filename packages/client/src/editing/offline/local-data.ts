@@ -100,6 +100,7 @@ export class LocalData {
   }
 
   async #stopWith(erasing: Promise<void>): Promise<void> {
+    for (const text of this.device.texts.open) text.erased();
     await Promise.all([erasing, this.outbox.clear()]);
     // Release the locks once more, because an editor may have locked a new entry of unsent changes while the store was
     // being erased.

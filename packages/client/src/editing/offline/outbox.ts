@@ -190,7 +190,7 @@ export class Outbox {
       owned.waiting = undefined;
       return owned.editor?.discard() ?? this.remove(owned);
     };
-    await Promise.all(this.#ownedAt(prefix).map(discard));
+    await Promise.all([...this.#ownedAt(prefix).map(discard), this.device.texts.discard(prefix)]);
   }
 
   /**
@@ -253,7 +253,7 @@ export class Outbox {
     await this.device.settled();
     const stored = this.device.isUsable ? await this.device.keys(UNSENT_KEYS) : [];
     // Include the entries whose locks this client holds, because writing one to the store may have failed.
-    const keys = [...stored, ...this.#owned.keys()];
+    const keys = [...stored, ...this.#owned.keys(), ...this.device.texts.pending().map(([prefix]) => prefix)];
     return new Set(keys.map(documentOf)).size;
   }
 

@@ -11,6 +11,8 @@ import { ReadResult } from "../../base/results/read-result.js";
 import { type KvorumError, ValidationError } from "../../base/errors.js";
 
 const FORMAT = 1;
+/** The format of a piece of a Yjs document. Release 0.7 lists it as unreadable, and so neither sends nor loses it. */
+const TEXT_FORMAT = 2;
 /**
  * The size of the header of each value in the offline store: one byte for the format's version, and eight for the
  * checksum.
@@ -110,6 +112,17 @@ export interface Unsent extends Owner, KeptValue {
   readonly assumption?: string | undefined;
 }
 
+/** Changes of a Yjs document, as one entry of the offline store. The entry is never rewritten. */
+export interface TextPiece extends Pick<Unsent, "refusal" | "assumption"> {
+  readonly bucket: string;
+  readonly key: string;
+  readonly update: Uint8Array;
+}
+
+export function isTextPiece(bytes: Uint8Array): boolean {
+  return bytes[0] === TEXT_FORMAT;
+}
+
 /** Thrown for a value in the offline store that is damaged or has an unknown format. */
 export class UnreadableRecord extends Error {}
 
@@ -203,6 +216,18 @@ export class Records {
     });
   }
 
+  ofText(piece: TextPiece): Uint8Array {
+    return this.#encoded((blobs) => ({ ...piece, update: blobs.of(piece.update) }), TEXT_FORMAT);
+  }
+
+  text(bytes: Uint8Array): TextPiece {
+    const read = (stored: Omit<TextPiece, "update">, [update]: readonly Uint8Array[]): TextPiece => ({
+      ...stored,
+      update: update as Uint8Array,
+    });
+    return this.#decoded(bytes, read, TEXT_FORMAT);
+  }
+
   #branch({ bytes, context, read, alone, earlier }: StoredBranch, blobs: readonly Uint8Array[]): Branch {
     const view = { contentType: JSON_TYPE, version: context, questions: [] };
     return {
@@ -218,25 +243,29 @@ export class Records {
     return ReadResult.of(this.primitives.text, blobs[body ?? -1] as Uint8Array, context, settings ?? undefined);
   }
 
-  #encoded(fieldsOf: (blobs: Blobs) => object): Uint8Array {
+  #encoded(fieldsOf: (blobs: Blobs) => object, format = FORMAT): Uint8Array {
     const blobs = new Blobs();
     const writer = new Writer(this.primitives.text);
     writer.raw(new Uint8Array(HEAD_BYTES));
     writer.string(JSON.stringify(fieldsOf(blobs)));
     for (const blob of blobs.numbers.keys()) writer.blob(blob);
     const bytes = writer.view().slice();
-    bytes[0] = FORMAT;
+    bytes[0] = format;
     new DataView(bytes.buffer).setBigUint64(1, this.primitives.hash64(bytes.subarray(HEAD_BYTES)));
     return bytes;
   }
 
-  #decoded<Stored, R>(given: Uint8Array, read: (stored: Stored, blobs: readonly Uint8Array[]) => R): R {
+  #decoded<Stored, R>(
+    given: Uint8Array,
+    read: (stored: Stored, blobs: readonly Uint8Array[]) => R,
+    format = FORMAT,
+  ): R {
     // Copy the bytes, because the decoded value may keep parts of them. An offline store may reuse its buffer, or
     // return a Node.js `Buffer`, whose `slice` shares memory instead of copying.
     const bytes = new Uint8Array(given);
     const check = bytes.length > HEAD_BYTES ? new DataView(bytes.buffer).getBigUint64(1) : undefined;
     if (check !== this.primitives.hash64(bytes.subarray(HEAD_BYTES))) throw new UnreadableRecord("is damaged");
-    if (bytes[0] !== FORMAT) throw new UnreadableRecord("was written by a later release of Kvorum, or is damaged");
+    if (bytes[0] !== format) throw new UnreadableRecord("was written by a later release of Kvorum, or is damaged");
     const reader = new Reader(this.primitives.text, bytes.subarray(HEAD_BYTES));
     const stored = JSON.parse(reader.string()) as Stored;
     const blobs: Uint8Array[] = [];
