@@ -94,9 +94,9 @@ async function rename(page: Page, from: string, to: string): Promise<void> {
 /** Stands for a slow disk: later writes of Ada's notes wait behind this transaction, until the returned function is called. */
 async function stallLocalCopy(page: Page): Promise<() => Promise<void>> {
   const stall = await page.evaluateHandle(async () => {
-    const opening = indexedDB.open(`Ada/notes/${location.hash.slice(1)}`);
+    const opening = indexedDB.open("board/Ada");
     await new Promise((resolve) => opening.addEventListener("success", resolve));
-    const store = opening.result.transaction("updates", "readwrite").objectStore("updates");
+    const store = opening.result.transaction("kvorum", "readwrite").objectStore("kvorum");
     const state = { isOver: false };
     const keepBusy = () => state.isOver || store.count().addEventListener("success", keepBusy);
     keepBusy();
@@ -105,6 +105,16 @@ async function stallLocalCopy(page: Page): Promise<() => Promise<void>> {
   });
   return () => stall.evaluate((state) => void (state.isOver = true));
 }
+
+const storedKeys = (page: Page) =>
+  page.evaluate(async () => {
+    const opening = indexedDB.open("board/Ada");
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    const keys = opening.result.transaction("kvorum").objectStore("kvorum").getAllKeys();
+    await new Promise((resolve) => keys.addEventListener("success", resolve));
+    opening.result.close();
+    return keys.result;
+  });
 
 let example: ChildProcess;
 let printed = "";
@@ -211,6 +221,8 @@ it(
       await click(ada, "Delete");
     }
     await ada.getByLabel("Goal").fill("Ship it");
+    await click(ada, "Share with Cy");
+    await texts(ada, ".project .problem").toEqual([expect.stringContaining("server cannot be reached")]);
     for (const title of ["Search", "Dark mode"]) await issue(bob, title).getByTitle("Vote").click();
     await summary(bob).toEqual([SENT]);
 
@@ -227,6 +239,7 @@ it(
 
     await click(ada, "Sign out");
     await texts(ada, "dialog .change").toHaveLength(6);
+    await texts(ada, "dialog .change").toContain("Deleted issue in Web shopExport invoices as CSV");
     await click(ada, "Erase them and sign out");
     await texts(ada, "dialog [role=alert]").toEqual(["Signing out has failed."]);
     await check(light);
@@ -238,7 +251,8 @@ it(
     await summary(ada).toEqual([ASKS]);
     await texts(bob, ".conflict > p strong").toEqual(["One person deleted this while another changed it."]);
     await dark.picture("board-deleted");
-    await click(bob, "Keep Ada’s version");
+    await texts(bob, ".conflict button").toEqual(expect.arrayContaining(["Delete it", "Keep Bob’s version"]));
+    await click(bob, "Delete it");
     for (const page of [ada, bob]) {
       await titles(page).toEqual(
         [/train/, /release notes/, /all accents/, /Password/, /images/].map((title) => expect.stringMatching(title)),
@@ -324,7 +338,20 @@ it(
     await click(bob, "Done");
     await titles(bob).toContain("Password reset e-mails arrive late!?");
 
-    await issue(ada, "train").getByLabel("Done").dblclick();
+    // The keyboard alone: Escape closes the form, and the focus returns to its button.
+    const focus = () => soon("the focus", () => ada.evaluate(() => document.activeElement?.ariaLabel));
+    await ada.getByRole("button", { name: "Edit: Test on a train" }).press("Enter");
+    await focus().toBe("Title");
+    await ada.keyboard.press("Escape");
+    await focus().toBe("Edit: Test on a train");
+
+    await ada.getByLabel("New issue").fill("Half a thought");
+    for (const name of ["Ada’s list", "Web shop"]) await visit(ada, name);
+    await soon("the draft", () => ada.getByLabel("New issue").inputValue()).toBe("Half a thought");
+    await asksBeforeLeaving(ada).toBe(true);
+    await ada.getByLabel("New issue").fill("");
+
+    await ada.getByRole("checkbox", { name: "Done: Test on a train" }).dblclick();
     await summary(ada).toEqual([SENT]);
     await titles(ada).toEqual(
       [/release notes/, /accents/, /images/, /checkout/].map((title) => expect.stringMatching(title)),
@@ -366,11 +393,16 @@ it(
     await click(bob, "Add");
     await notes(bob).toContain("Release on Friday");
     await moveTo(bob, "Home");
-    await bob.keyboard.type("Late: ");
+    await bob.keyboard.insertText("Late: ");
+    expect(await bob.locator(".summary .status").textContent()).not.toBe(SENT);
     await reload(bob);
     await summary(bob).toEqual([WAITING]);
+    const otherTab = await bob.context().newPage();
+    await otherTab.goto(bob.url());
+    await notes(otherTab).toContain("Late: ");
     await click(ada, "Remove Bob");
     await ada.getByRole("button", { name: "Share with Bob" }).waitFor();
+    await soon("the owner", () => issue(ada, "accents").getByLabel("Owner").inputValue()).toBe("Bob");
 
     await bob.context().setOffline(false);
     await texts(bob, "nav a").toEqual(["Bob’s list", "Summer party"]);
@@ -384,10 +416,17 @@ it(
     await bob.context().grantPermissions(["clipboard-read", "clipboard-write"]);
     await click(bob, "Copy");
     await soon("the clipboard", () => bob.evaluate(() => navigator.clipboard.readText())).toBe("Written too late");
-    for (const name of ["Issue", "Notes"])
+    for (const name of ["Issue in Web shop", "Notes of Web shop"])
       await bob.getByRole("group", { name }).getByRole("button", { name: "Discard" }).click();
     await summary(bob).toEqual([SENT]);
+    await summary(otherTab).toEqual([SENT]);
+    await click(ada, "Share with Bob");
+    await visit(otherTab, "Web shop");
+    await status(otherTab).toEqual(["Live"]);
+    await summary(otherTab).toEqual([SENT]);
+    for (const page of [otherTab, ada]) await notes(page).toMatch(/^Release on Friday/);
     await titles(ada).not.toContain("Written too late");
+    await otherTab.close();
     await visit(ada, "Summer party");
   },
 );
@@ -498,31 +537,29 @@ it(
     const devTools = await ada.context().newCDPSession(ada);
     await moveTo(ada, "Home");
     await ada.keyboard.type("cleared ");
-    await ada.evaluate(() =>
-      new MutationObserver(
-        () => (document.body.dataset["wasTold"] ||= document.querySelector(".notes .problem") ? "yes" : ""),
-      ).observe(document.querySelector(".notes")!, { childList: true }),
-    );
+    await status(ada).toEqual([OFFLINE]);
+    await ada.locator(".notes .status").evaluate((line, notKept) => {
+      const note = () => line.textContent === notKept && line.setAttribute("data-was-told", "");
+      new MutationObserver(note).observe(line, { characterData: true, childList: true, subtree: true });
+    }, NOT_KEPT);
     await devTools.send("Storage.clearDataForOrigin", { origin: url, storageTypes: "indexeddb" });
-    await ada.locator("[data-was-told=yes]").waitFor();
+    await ada.locator("[data-was-told]").waitFor();
     await status(ada).toEqual([OFFLINE]);
     await reload(ada);
     await notes(ada).toMatch(/^cleared slow unsent >abc/);
 
-    // A full disk aborts the transaction. The text after the gap is of no use to Yjs, even if it can be written.
-    await ada.evaluate(() => {
-      const { prototype } = IDBObjectStore;
-      const add = Object.getOwnPropertyDescriptor(prototype, "add") as PropertyDescriptor;
-      prototype.add = function (value) {
-        Object.defineProperty(prototype, "add", add);
-        const request = this.add(value);
-        request.addEventListener("success", () => this.transaction.abort());
-        return request;
+    const disk = await ada.evaluateHandle(() => {
+      const state = { isFull: true };
+      const put = Object.getOwnPropertyDescriptor(IDBObjectStore.prototype, "put")?.value;
+      IDBObjectStore.prototype.put = function (...entry) {
+        if (state.isFull) throw new DOMException("", "QuotaExceededError");
+        return put.apply(this, entry);
       };
+      return state;
     });
     await moveTo(ada, "Home");
     await ada.keyboard.type("full ");
-    await texts(ada, ".notes [role=alert]").toEqual(["This browser cannot keep a copy of the notes."]);
+    await texts(ada, ".notes [role=alert]").toEqual(["Your changes cannot be stored."]);
     await status(ada).toEqual([NOT_KEPT]);
     await asksBeforeLeaving(ada).toBe(true);
 
@@ -530,6 +567,52 @@ it(
     await notes(bob).toMatch(/^full cleared slow unsent >abc/);
     await status(ada).toEqual(["Live"]);
     await asksBeforeLeaving(ada).toBe(false);
+    await disk.evaluate((state) => void (state.isFull = false));
+  },
+);
+
+it(
+  "random actions in three tabs lose no text, and no offline tab calls its text saved",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    let seed = Number(process.env["KVORUM_SEED"] ?? 7);
+    const below = (limit: number): number => (seed = (seed * 48_271) % 2_147_483_647) % limit;
+    const adasOther = await ada.context().newPage();
+    await adasOther.goto(ada.url());
+    const tabs = [ada, adasOther, bob];
+    const offline = new Set<unknown>();
+    const typed = { notes: [] as string[], issues: [] as string[] };
+    for (const page of tabs) await visit(page, "Summer party");
+    for (let step = 0; step < 16; step++) {
+      const page = tabs[below(tabs.length)] as Page;
+      const context = page.context();
+      const word = `<${step}>`;
+      const action = ["keys", "paste", "issue", "reload", "network"][below(5)];
+      if (action === "reload") await reload(page);
+      else if (action === "network" && offline.delete(context)) await context.setOffline(false);
+      else if (action === "network") for (const each of offline.add(context) && context.pages()) await goOffline(each);
+      else {
+        if (action === "issue") {
+          await page.getByLabel("New issue").fill(word);
+          await page.getByRole("button", { name: "Add", exact: true }).dblclick();
+        } else {
+          await moveTo(page, "End");
+          await page.keyboard[action === "paste" ? "insertText" : "type"](word);
+        }
+        typed[action === "issue" ? "issues" : "notes"].push(word);
+        if (offline.has(context)) expect(await page.locator(".summary .status").textContent()).not.toBe(SENT);
+      }
+    }
+    await asksBeforeLeaving(adasOther).toBe(false);
+    await adasOther.close();
+    for (const page of [ada, bob]) await page.context().setOffline(false);
+    for (const page of [ada, bob]) await summary(page).toEqual([SENT]);
+    const wordsIn = (text: string): string[] => (text.match(/<\d+>/g) ?? []).sort();
+    for (const page of [ada, bob])
+      await notes(page).toSatisfy((text: string) => wordsIn(text).join() === typed.notes.toSorted().join());
+    // Ticking an issue takes it off the page, which shows the next.
+    for (const word of typed.issues.toReversed()) await bob.getByRole("checkbox", { name: `Done: ${word}` }).click();
+    for (const page of [ada, bob]) await titles(page).toEqual(["Buy a cake"]);
   },
 );
 
@@ -549,7 +632,7 @@ it(
     await reload(ada);
     await summary(ada).toEqual([WAITING]);
     await click(ada, "Sign out");
-    const unsent = ["Issue: Bake a cake", expect.stringMatching(/^Notes: secret /)];
+    const unsent = ["Issue in Summer partyBake a cake", expect.stringMatching(/^Notes of Summer partysecret /)];
     await texts(ada, "dialog .change").toEqual(unsent);
 
     await ada.route("**/sign-out", (route) => route.fulfill({ status: 503 }), { times: 1 });
@@ -561,15 +644,8 @@ it(
     await click(ada, "Erase them and sign out");
     await ada.getByRole("button", { name: "Sign in as Ada" }).waitFor();
     await titles(bob).toEqual(["Buy a cake"]);
-    const kept = await ada.evaluate(async () => {
-      const opening = indexedDB.open("board/Ada");
-      await new Promise((resolve) => opening.addEventListener("success", resolve));
-      const keys = opening.result.transaction("kvorum").objectStore("kvorum").getAllKeys();
-      await new Promise((resolve) => keys.addEventListener("success", resolve));
-      const names = [...Object.keys(localStorage), ...(await indexedDB.databases()).map(({ name = "" }) => name)];
-      return [...keys.result, ...names.filter((name) => name.startsWith("Ada/"))];
-    });
-    expect(kept).toEqual([]);
+    const remembered = await ada.evaluate(() => Object.keys(localStorage).filter((name) => name.startsWith("Ada/")));
+    expect([...(await storedKeys(ada)), ...remembered]).toEqual([]);
   },
 );
 

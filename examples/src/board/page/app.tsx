@@ -3,6 +3,7 @@ import { useLive } from "@kvorum/client/react";
 import { StrictMode, useCallback, useState, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
 import { listOf, projectsOfUser, USERS } from "../model.js";
+import "./input-guards.js";
 import { Avatar, isOutage, Problem, TitleForm, useWrite } from "./parts.js";
 import { ForeignProject, ProjectEntry } from "./project.js";
 import { kv, post, user, useRemembered } from "./session.js";
@@ -80,8 +81,8 @@ function NewProject() {
     });
   return (
     <>
-      <TitleForm label="New project" action="Create" maxLength={60} isBusy={isBusy} onSave={create} />
-      <Problem error={error} headline="The project was not created." />
+      <TitleForm id="project" label="New project" action="Create" maxLength={60} isBusy={isBusy} onSave={create} />
+      <Problem error={error} headline="The project was not created." note={error?.message} />
     </>
   );
 }
@@ -105,16 +106,6 @@ function Tips() {
     </aside>
   );
 }
-
-// The first click of a double click may remove what it hits. The second must not hit what takes that place, such as the next issue.
-let clicked: EventTarget | null = null;
-function guardClick(event: MouseEvent): void {
-  if (event.detail <= 1) clicked = event.target;
-  if (event.target === clicked) return;
-  event.preventDefault();
-  event.stopPropagation();
-}
-addEventListener("click", guardClick, { capture: true });
 
 document.title = `${user} · Board`;
 // Browsers offer service workers only over HTTPS and on localhost.

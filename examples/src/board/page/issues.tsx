@@ -3,8 +3,11 @@ import type { ListItem } from "@kvorum/client";
 import type { ListEditorState } from "@kvorum/client/react";
 import { useState } from "react";
 import { issuesOf, type Issue } from "../model.js";
-import { Avatar, Conflicts, isOutage, needsDecision, Problem, Time, TitleForm, Unsent } from "./parts.js";
+import { Avatar, Conflicts, drafts, isOutage, needsDecision, Problem, Time, TitleForm, Unsent } from "./parts.js";
 import { kv, user } from "./session.js";
+
+/** Each issue whose title is being edited, as it was when its form was opened. */
+export type Opened = Record<string, ListItem<Issue> | undefined>;
 
 interface IssuesProps {
   project: string;
@@ -20,11 +23,13 @@ const VIEWS = {
 };
 type View = keyof typeof VIEWS;
 
-export function Issues(props: IssuesProps) {
+export function Issues({
+  opened,
+  setOpened,
+  ...props
+}: IssuesProps & { opened: Opened; setOpened: (all: Opened) => void }) {
   const { items, status, error, set } = props.issues;
   const [{ view, wanted }, show] = useState({ view: "Open" as View, wanted: 0 });
-  // Each issue whose title is being edited, as it was when its form was opened.
-  const [opened, setOpened] = useState<Record<string, ListItem<Issue> | undefined>>({});
   const found = items
     .filter((item) => !needsDecision(item) && VIEWS[view](item.value))
     .sort((a, b) => b.value.created - a.value.created);
@@ -56,7 +61,7 @@ export function Issues(props: IssuesProps) {
         </div>
       </div>
       {!isOutage(error) && !shown.some((item) => item.error === error) && <Problem error={error} />}
-      <TitleForm label="New issue" action="Add" maxLength={200} onSave={add} />
+      <TitleForm id={props.project} label="New issue" action="Add" maxLength={200} onSave={add} />
       <ul>
         {shown.map((item) => (
           <Row
@@ -65,18 +70,21 @@ export function Issues(props: IssuesProps) {
             item={item}
             isDeleted={deleted.includes(item)}
             opened={opened[item.sort]?.value.title}
-            setOpen={(isOpen) => setOpened({ ...opened, [item.sort]: isOpen ? item : undefined })}
+            setOpen={(isOpen) => {
+              drafts.delete(item.sort);
+              setOpened({ ...opened, [item.sort]: isOpen ? item : undefined });
+            }}
           />
         ))}
       </ul>
       {status !== "loading" && shown.length === 0 && <p className="empty">No issues here.</p>}
       {status === "loading" && error && <p className="empty">This device has no copy of the issues yet.</p>}
       <div className="pages" hidden={last === 0}>
-        <button disabled={page === 0} onClick={() => show({ view, wanted: page - 1 })}>
+        <button aria-disabled={page === 0} onClick={() => show({ view, wanted: Math.max(0, page - 1) })}>
           Newer
         </button>
         Page {page + 1} of {last + 1}
-        <button disabled={page === last} onClick={() => show({ view, wanted: page + 1 })}>
+        <button aria-disabled={page === last} onClick={() => show({ view, wanted: Math.min(last, page + 1) })}>
           Older
         </button>
       </div>
@@ -94,6 +102,8 @@ interface RowProps extends IssuesProps {
 
 function Row({ project, issues, members, item, isDeleted, opened, setOpen }: RowProps) {
   const { sort, value, status, stored } = item;
+  // An issue keeps an owner who is no longer a member.
+  const owners = [...new Set([...members, value.owner])];
   const change = (fields: Partial<Issue>): void => issues.set(sort, { ...value, ...fields });
   const rename = (title: string): void => {
     if (title !== opened || isDeleted) change({ title });
@@ -110,7 +120,7 @@ function Row({ project, issues, members, item, isDeleted, opened, setOpen }: Row
         <div className="row">
           <input
             type="checkbox"
-            aria-label="Done"
+            aria-label={`Done: ${value.title}`}
             checked={value.done}
             onChange={() => change({ done: !value.done })}
           />
@@ -120,26 +130,42 @@ function Row({ project, issues, members, item, isDeleted, opened, setOpen }: Row
             {status === "unsaved" && <span className="status unsent">Not sent yet</span>}
           </p>
           <div className="actions">
-            <button className="votes" title="Vote" onClick={() => change({ votes: value.votes + 1 })}>
+            <button
+              className="votes"
+              title="Vote"
+              aria-label={`Vote for ${value.title}: ${value.votes}`}
+              onClick={() => change({ votes: value.votes + 1 })}
+            >
               {value.votes}
             </button>
-            <label className="owner" hidden={members.length < 2}>
+            <label className="owner" hidden={owners.length < 2}>
               <Avatar name={value.owner} />
-              <select aria-label="Owner" value={value.owner} onChange={({ target }) => change({ owner: target.value })}>
-                {members.map((name) => (
+              <select
+                aria-label={`Owner of ${value.title}`}
+                value={value.owner}
+                onChange={({ target }) => change({ owner: target.value })}
+              >
+                {owners.map((name) => (
                   <option key={name}>{name}</option>
                 ))}
               </select>
             </label>
-            <button className="quiet" onClick={() => setOpen(true)}>
+            <button className="quiet edit" aria-label={`Edit: ${value.title}`} onClick={() => setOpen(true)}>
               Edit
             </button>
           </div>
         </div>
       ) : (
         <>
-          <TitleForm label="Title" action="Save" title={opened} maxLength={200} onSave={rename}>
-            <input type="button" value="Cancel" onClick={() => setOpen(false)} />
+          <TitleForm
+            id={sort}
+            label="Title"
+            action="Save"
+            title={opened}
+            maxLength={200}
+            onSave={rename}
+            onCancel={() => setOpen(false)}
+          >
             <input type="button" value="Delete" className="danger" onClick={remove} />
           </TitleForm>
           {value.title !== opened && <p className="hint">Meanwhile, this issue was renamed to “{value.title}”.</p>}

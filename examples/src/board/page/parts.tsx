@@ -1,7 +1,7 @@
 /** What the parts of the page share: conflicts, errors, a form, and small things. */
 import { KvorumError, type Answers, type Document } from "@kvorum/client";
 import { diffWordsWithSpace } from "diff";
-import { useState, type ReactNode, type SubmitEvent } from "react";
+import { useState, type KeyboardEvent, type ReactNode, type SubmitEvent } from "react";
 
 const DELETED = "One person deleted this while another changed it.";
 
@@ -29,10 +29,11 @@ export function Conflicts<T>(props: { document: Document<T>; decide: (answers: A
             <Avatar name={writer} /> <strong>{writer}</strong> <Time ms={timestamp} />
           </p>
           <blockquote>
-            {path === "" ? (value ? "Changed it" : "Deleted it") : difference(value, candidates.at(at - 1)?.value)}
+            {path === "" ? textOf(value) || "Deleted it" : difference(value, candidates.at(at - 1)?.value)}
           </blockquote>
-          <button disabled={isBusy} onClick={() => write(() => props.decide({ [path]: value } as Answers<T>))}>
-            Keep {writer}’s version
+          <button aria-disabled={isBusy} onClick={() => write(() => props.decide({ [path]: value } as Answers<T>))}>
+            {path === "" && value === undefined ? "Delete it" : `Keep ${writer}’s version`}
+            {candidates.filter((each) => each.writer === writer && each.value !== undefined).length > 1 && ` ${at + 1}`}
           </button>
         </div>
       ))}
@@ -43,12 +44,23 @@ export function Conflicts<T>(props: { document: Document<T>; decide: (answers: A
 
 /** `value`, with the words marked that `other` lacks. */
 function difference(value: unknown, other: unknown) {
-  const textOf = (of: unknown) => (typeof of === "string" ? of : (JSON.stringify(of) ?? ""));
-  const words = diffWordsWithSpace(textOf(other), textOf(value)).filter(({ removed }) => !removed);
+  const printed = (of: unknown) => (typeof of === "string" ? of : (JSON.stringify(of) ?? ""));
+  const words = diffWordsWithSpace(printed(other), printed(value)).filter(({ removed }) => !removed);
   return words.map(({ value, added }, at) => (added ? <mark key={at}>{value}</mark> : value));
 }
 
+/** What users have typed in an issue, a project or its notes, whose one Yjs text has the name "". */
+export function textOf(document: unknown): string {
+  const { title, name, goal, "": notes } = (document ?? {}) as Record<string, string | undefined>;
+  return [title, name, goal, notes].filter(Boolean).join("\n");
+}
+
+/** The text in each form that its user has changed and not submitted. It stays while another project is shown. */
+export const drafts = new Map<string, string>();
+
 interface TitleFormProps {
+  /** Names the form's draft. */
+  id: string;
   label: string;
   action: string;
   maxLength: number;
@@ -56,18 +68,30 @@ interface TitleFormProps {
   title?: string;
   isBusy?: boolean;
   onSave: (title: string, clear: () => void) => void;
+  onCancel?: () => void;
   /** Further buttons. */
   children?: ReactNode;
 }
 
-export function TitleForm({ label, action, maxLength, title, isBusy, onSave, children }: TitleFormProps) {
-  const [typed, setTyped] = useState(title ?? "");
+export function TitleForm(props: TitleFormProps) {
+  const { id, label, action, maxLength, title, isBusy, onSave, onCancel, children } = props;
+  const [typed, showTyped] = useState(drafts.get(id) ?? title ?? "");
+  const setTyped = (text: string): void => {
+    if (text === (title ?? "")) drafts.delete(id);
+    else drafts.set(id, text);
+    showTyped(text);
+  };
+  const cancelOnEscape = ({ key }: KeyboardEvent): void => {
+    if (key === "Escape" && onCancel && (!drafts.has(id) || confirm("Discard what you have typed?"))) onCancel();
+  };
+  // The user may go on typing while the server responds.
+  const clear = (): void => void (drafts.get(id) === typed && setTyped(""));
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    if (typed.trim() !== "") onSave(typed.trim(), () => setTyped(""));
+    if (typed.trim() !== "") onSave(typed.trim(), clear);
   };
   return (
-    <form className="row" onSubmit={submit}>
+    <form className="row" onSubmit={submit} onKeyDown={cancelOnEscape}>
       <input
         autoFocus={title !== undefined}
         aria-label={label}
@@ -76,18 +100,20 @@ export function TitleForm({ label, action, maxLength, title, isBusy, onSave, chi
         value={typed}
         onChange={(event) => setTyped(event.target.value)}
       />
-      <button className="primary" disabled={isBusy}>
+      <button className="primary" aria-disabled={isBusy}>
         {action}
       </button>
+      {onCancel && <input type="button" value="Cancel" onClick={onCancel} />}
       {children}
     </form>
   );
 }
 
-/** Runs a write, and keeps its error for {@link Problem}. */
+/** Runs one write at a time, and keeps its error for {@link Problem}. Its button stays enabled, to keep the focus. */
 export function useWrite() {
   const [state, setState] = useState<{ isBusy: boolean; error?: Error }>({ isBusy: false });
   const write = (work: () => Promise<unknown>): void => {
+    if (state.isBusy) return;
     setState({ isBusy: true });
     work().then(
       () => setState({ isBusy: false }),
@@ -135,7 +161,12 @@ export function Unsent({ error, stored, saveAgain, discard }: UnsentProps) {
   );
 }
 
-export function Problem(props: { error: Error | undefined; headline?: string; note?: string; children?: ReactNode }) {
+export function Problem(props: {
+  error: Error | undefined;
+  headline?: string;
+  note?: string | undefined;
+  children?: ReactNode;
+}) {
   const { error, headline, note, children } = props;
   if (error === undefined) return null;
   const known = error instanceof KvorumError ? error : undefined;

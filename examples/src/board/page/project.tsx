@@ -1,11 +1,10 @@
 /** One project: its settings, which are saved while the user types, its members, its issues and its notes. */
 import { useEditor, useListEditor, useLive, type EditorState } from "@kvorum/client/react";
-import { useLayoutEffect, useSyncExternalStore } from "react";
+import { useLayoutEffect, useState } from "react";
 import { createPortal } from "react-dom";
 import { issuesOf, listOf, membersOf, projectsOf, USERS, type Project } from "../model.js";
-import { Issues } from "./issues.js";
-import { Notebook } from "./notebook.js";
-import { Notes } from "./notes.js";
+import { Issues, type Opened } from "./issues.js";
+import { Notes, useNotes } from "./notes.js";
 import { Avatar, Conflicts, isOutage, needsDecision, Problem, Unsent, useWrite } from "./parts.js";
 import { kv, post, user, useRemembered } from "./session.js";
 import type { Report } from "./summary.js";
@@ -23,16 +22,18 @@ interface EntryProps {
 export function ProjectEntry({ project, main, onReport }: EntryProps) {
   const settings = useEditor(projectsOf(kv), project);
   const issues = useListEditor(issuesOf(kv, project));
-  const notebook = Notebook.of(project);
-  const notes = useSyncExternalStore(notebook.subscribe, () => notebook.state);
+  const notes = useNotes(project);
+  const [opened, setOpened] = useState<Opened>({});
   const members = useRemembered(`members/${project}`, useLive(membersOf(kv, project), listOf).value) ?? [];
 
-  const name = settings.value === undefined ? "…" : settings.value.name.trim() || "Untitled";
-  const isOffline = isOutage(issues.error) || isOutage(settings.error);
-  const isLoading = settings.status === "loading" || issues.status === "loading" || (!notes.isConnected && !isOffline);
-  const isUnsent = settings.status === "unsaved" || issues.status === "unsaved" || notes.isUnsent;
-  const isKept = settings.isKept && issues.isKept && (notes.isKept || !notes.isUnsent);
-  const hasFailed = (issues.error ?? settings.error ?? notes.error) !== undefined;
+  // The name is remembered for the list of refused changes, which outlasts the user's membership.
+  const name = useRemembered(`name/${project}`, settings.value && (settings.value.name.trim() || "Untitled")) ?? "…";
+  const parts = [settings, issues, notes];
+  const isOffline = parts.some(({ error }) => isOutage(error));
+  const isLoading = parts.some(({ status }) => status === "loading");
+  const isUnsent = parts.some(({ status }) => status === "unsaved");
+  const isKept = parts.every((part) => part.isKept);
+  const hasFailed = parts.some(({ error }) => error !== undefined);
   const asks = [settings, ...issues.items].some(needsDecision);
   // Before the page is painted, so that it never shows a change beside "saved".
   useLayoutEffect(
@@ -46,8 +47,8 @@ export function ProjectEntry({ project, main, onReport }: EntryProps) {
         <Settings project={project} settings={settings} />
         <Members project={project} members={members} />
       </div>
-      <Issues project={project} issues={issues} members={members} />
-      <Notes notebook={notebook} state={notes} isOffline={isOffline} />
+      <Issues project={project} issues={issues} members={members} opened={opened} setOpened={setOpened} />
+      <Notes {...notes} />
     </>
   );
   return (
@@ -109,19 +110,19 @@ function Members({ project, members }: { project: string; members: string[] }) {
           ))}
         </span>
         {others.map((name) => (
-          <button key={name} disabled={isBusy} onClick={() => change(name)}>
+          <button key={name} aria-disabled={isBusy} onClick={() => change(name)}>
             Share with {name}
           </button>
         ))}
         {members
           .filter((name) => name !== user)
           .map((name) => (
-            <button key={name} className="quiet" disabled={isBusy} onClick={() => change(`${name}/remove`)}>
+            <button key={name} className="quiet" aria-disabled={isBusy} onClick={() => change(`${name}/remove`)}>
               Remove {name}
             </button>
           ))}
       </div>
-      <Problem error={error} />
+      <Problem error={error} headline="The members were not changed." note={error?.message} />
     </>
   );
 }

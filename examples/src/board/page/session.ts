@@ -2,6 +2,7 @@
 import { connect } from "@kvorum/client";
 import { useEffect } from "react";
 import { USERS } from "../model.js";
+import { drafts } from "./parts.js";
 
 /** The server writes them into the bundle, so the page has them without a network. */
 declare const KVORUM_URLS: string[];
@@ -17,7 +18,9 @@ const get = (path: string) => fetch(path, { signal: AbortSignal.timeout(5_000) }
 export async function post(path: string, body: object = {}): Promise<string> {
   const signal = AbortSignal.timeout(30_000);
   const headers = { "content-type": "application/json" };
-  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify(body), signal });
+  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify(body), signal }).catch(() => {
+    throw new Error("The board’s server cannot be reached. Try again when you are online.");
+  });
   if (!response.ok) throw new Error(await response.text());
   return response.text();
 }
@@ -37,20 +40,23 @@ async function token(): Promise<string> {
 /** With `offline`, this does not wait for the network. Each user has a store of their own. */
 export const kv = await connect(KVORUM_URLS, { token, offline: `board/${user}` });
 
-// The user has agreed to lose the unsent changes, so the editors need not ask again before the page is left.
-addEventListener("beforeunload", (event) => isSigningOut && event.stopImmediatePropagation());
+addEventListener("beforeunload", (event) => {
+  // The user has agreed to lose the unsent changes, so the editors need not ask again before the page is left.
+  if (isSigningOut) event.stopImmediatePropagation();
+  else if (drafts.size > 0) event.preventDefault();
+});
 
-/** Ends the session, and only then calls `erase`. So if it rejects, the user still has all changes. */
-export async function signOut(erase: () => Promise<void>): Promise<void> {
+/** Ends the session, and only then erases the local copy. So if it rejects, the user still has all changes. */
+export async function signOut(): Promise<void> {
   isSigningOut = true;
   await post("sign-out").catch((error: unknown) => {
     isSigningOut = false;
     throw error;
   });
   forget(user);
-  await erase().catch((error: Error) =>
-    alert(`You are signed out, but the local copy was not erased: ${error.message}`),
-  );
+  await kv.offline
+    .erase()
+    .catch((error: Error) => alert(`You are signed out, but the local copy was not erased: ${error.message}`));
   location.replace("/");
 }
 
@@ -67,7 +73,11 @@ export function useRemembered<T>(name: string, value: T | undefined): T | undefi
   useEffect(() => {
     if (value !== undefined) localStorage.setItem(`${user}/${name}`, JSON.stringify(value));
   }, [name, value]);
-  return value ?? (JSON.parse(localStorage.getItem(`${user}/${name}`) ?? "null") as T | null) ?? undefined;
+  return value ?? (remembered(name) as T | undefined);
+}
+
+export function remembered(name: string): unknown {
+  return JSON.parse(localStorage.getItem(`${user}/${name}`) ?? "null") ?? undefined;
 }
 
 /** Without the list of projects, the page opens no local copy. The copies stay, because they may have changes that are not sent yet. */
