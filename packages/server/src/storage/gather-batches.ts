@@ -2,7 +2,7 @@
  * Decides how long the log waits for further write batches before it flushes them together (group commit). One flush,
  * with its callbacks and responses, costs about the same for one batch as for many. So a node with many writes in
  * flight waits a little, and the saved work makes up for the delay. With fewer writes, waiting would only raise the
- * median latency (bench/RESULTS.md).
+ * median latency.
  *
  * The wait ends when the group is as large as the previous one: by then the clients that the previous flush has served
  * have probably all sent their next write, and the CPU would only be idle. It ends sooner at `BATCHES_ENOUGH` batches,
