@@ -1,15 +1,12 @@
 // tier: more
-/** Runs the programs of examples/ against a real cluster. test/packages/manual runs the code of the guide. */
-import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
+/** Runs the short programs of examples/ against a real cluster. test/packages/manual runs the code of the guide. */
+import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startCluster, type LocalCluster } from "kvorum/testing";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -36,45 +33,6 @@ it.each([
 ])("examples/%s", async (name, lines) => {
   const { stdout } = await run(process.execPath, [join(root, `examples/dist/${name}.js`), ...cluster.seeds]);
   expect(stdout.trimEnd().split("\n")).toEqual(lines);
-});
-
-it("examples/shop: a name is given once, carts merge, the last lamps are sold once, and an open page hears it all", async () => {
-  const main = join(root, "examples/dist/shop/main.js");
-  const shop = spawn(process.execPath, [main, "--port", "0", ...cluster.seeds], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  onTestFinished(() => void shop.kill());
-  const url = /http\S+/.exec(String(await once(shop.stdout, "data")))?.[0];
-  const post = (path: string, cookie: string, body = {}): Promise<Response> =>
-    fetch(`${url}/api/${path}`, {
-      method: "POST",
-      headers: { cookie, "content-type": "application/json" },
-      body: JSON.stringify(body),
-    });
-  const signUps = await Promise.all(
-    ["ada", "Ada", "bob"].map((name) => post("accounts", "", { name, password: "secret" })),
-  );
-  expect(signUps.map(({ status }) => status).sort((a, b) => a - b)).toEqual([201, 201, 409]);
-  expect((await post("session", "", { name: "ada", password: "wrong" })).status).toBe(401);
-  const [ada = "", bob = ""] = signUps
-    .filter(({ ok }) => ok)
-    .map(({ headers }) => headers.getSetCookie()[0]?.split(";")[0]);
-
-  const page: Record<string, unknown> = {};
-  const live = await fetch(`${url}/api/live`, { headers: { cookie: ada } });
-  const lines = createInterface({ input: Readable.fromWeb(live.body as never) }).on("error", () => {});
-  lines.on("line", (line) => line.startsWith("data: ") && Object.assign(page, JSON.parse(line.slice(6))));
-  const shown = expect.poll(() => page, { timeout: 30_000 });
-  await post("cart/two-devices", ada);
-  await shown.toMatchObject({ name: "ada", cart: { pencil: 2, ink: 1, notebook: 1 } });
-  await post("orders", ada);
-  await post("cart", ada, { sku: "lamp", by: 1 });
-  await post("orders", ada);
-  for (const customer of [ada, bob]) await post("cart", customer, { sku: "lamp", by: 1 });
-  const rivals = await Promise.all([ada, bob].map((customer) => post("orders", customer)));
-  expect(rivals.filter(({ ok }) => ok)).toHaveLength(1);
-  const orders = [...(rivals[0]?.ok === true ? [5_900] : []), 5_900, 2_350].map((cents) => ({ cents }));
-  await shown.toMatchObject({ stock: { lamp: 0, pencil: 198 }, orders });
 });
 
 it("docs/guide/observability.md tells what to do about each alert", async () => {

@@ -4,11 +4,12 @@ import asyncio
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Annotated
 
 from fastapi import FastAPI, HTTPException, Query, Request
 from fastapi.responses import JSONResponse
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, PositiveInt
 
 import kvorum
 
@@ -21,18 +22,28 @@ class Product(BaseModel):
 
 class Cart(BaseModel):
     items: dict[str, Annotated[int, Field(ge=0, le=99)]] = {}
-    ordered: list[str] = []
-    """The latest orders whose items have been taken out."""
+    ordered: int = 0
+    """The number of the last order whose items have been taken out."""
 
 
 class Order(BaseModel):
-    items: dict[str, int]
+    """A cart as its customer sees it. The page sends it back unchanged to buy it."""
+
+    number: PositiveInt
+    items: dict[str, PositiveInt]
     cents: int
 
 
 class Page(BaseModel):
     products: dict[str, Product]
     cursor: str | None
+
+
+def without(order: Order, cart: Cart) -> Cart:
+    if cart.ordered >= order.number:
+        return cart
+    items = {sku: max(0, count - order.items.get(sku, 0)) for sku, count in cart.items.items()}
+    return Cart(items=items, ordered=order.number)
 
 
 async def print_mail(message_id: str, user: str, text: str) -> None:
@@ -46,7 +57,7 @@ def create_app(
 ) -> FastAPI:
     kv = kvorum.aio.connect(urls or os.environ.get("KVORUM_URL", "http://127.0.0.1:7400").split(","), timeout=timeout)
     # Two devices may fill one cart at once, so it is a document. Stock must not merge, so it is strongly consistent.
-    carts = kv.documents("carts", model=Cart, initial=Cart(), merge={"/items/*": "sum", "/ordered": "set"})
+    carts = kv.documents("carts", model=Cart, initial=Cart(), merge={"/items/*": "sum", "/ordered": "max"})
     products = kv.consistent_bucket("products", model=Product, indexes={"byPrice": {"paths": ["/cents"]}})
     orders = kv.consistent_bucket("orders", model=Order, ordered=True)
 
@@ -81,13 +92,26 @@ def create_app(
 
     @app.get("/products")
     async def cheapest_first(cursor: str | None = None, limit: Annotated[int, Query(ge=1, le=100)] = 20) -> Page:
-        found = [each async for each in products.find("byPrice", limit=limit, cursor=cursor)]
+        in_stock = products.find(where={"stock": {"$gt": 0}}, order_by=["cents"], limit=limit, cursor=cursor)
+        found = [each async for each in in_stock]
         following = found[-1].cursor if len(found) == limit else None
         return Page(products={each.key: each.value for each in found}, cursor=following)
 
     # Your shop takes the user from its session, and not from the path.
+    @app.get("/users/{user}/cart")
+    async def show_cart(user: str) -> Order:
+        cart = found.value if (found := await carts.get(user)) else Cart()
+        # A document cannot take part in a transaction. So an order's items leave the cart here, before the cart is
+        # shown again, even if this process has died right after the checkout. What another device has added stays.
+        while placed := await orders.collection(user).get(str(cart.ordered + 1)):
+            cart = (await carts.update(user, partial(without, placed.value))).value
+        skus = [sku for sku, count in cart.items.items() if count > 0]
+        prices = {sku: product.value.cents for sku in skus if (product := await products.get(sku))}
+        items = {sku: cart.items[sku] for sku in prices}
+        return Order(number=cart.ordered + 1, items=items, cents=sum(prices[sku] * items[sku] for sku in items))
+
     @app.post("/users/{user}/cart/{sku}")
-    async def add(user: str, sku: str, count: int = 1) -> Cart:
+    async def add(user: str, sku: str, count: int = 1) -> Order:
         if await products.get(sku) is None:
             raise HTTPException(404, f"there is no product {sku}")
 
@@ -95,42 +119,34 @@ def create_app(
             cart.items[sku] = cart.items.get(sku, 0) + count
             return cart
 
-        return (await carts.update(user, added)).value
+        await carts.update(user, added)
+        return await show_cart(user)
 
-    # The page chooses the order's ID: one more than the highest in the `ordered` of the cart that it shows. So a second
-    # click, or another device that shows the same cart, finds the order of the first.
-    @app.put("/users/{user}/orders/{order_id}")
-    async def checkout(user: str, order_id: str) -> Order:
+    # A second click, or another device that shows the same cart, sends the same number, and finds the first order.
+    @app.post("/users/{user}/orders")
+    async def checkout(user: str, order: Order) -> Order:
         own = orders.collection(user)
-        cart = await carts.get(user)
-        items = {sku: count for sku, count in cart.value.items.items() if count > 0} if cart else {}
+        if not order.items:
+            raise HTTPException(409, "the cart is empty")
 
-        async def buy(tx: kvorum.aio.Transaction) -> Order:
-            if earlier := await tx.get(own, order_id):
-                return earlier.value
-            if not items:
-                raise HTTPException(409, "the cart is empty")
-            order = Order(items=items, cents=0)
-            for sku, count in items.items():
+        async def buy(tx: kvorum.aio.Transaction) -> None:
+            if earlier := await tx.get(own, str(order.number)):
+                if earlier.value != order:
+                    raise HTTPException(409, "another order has just been placed: look at the cart again")
+                return
+            cents = 0
+            for sku, count in order.items.items():
                 product = await tx.get(products, sku)
                 if product is None or product.value.stock < count:
                     raise HTTPException(409, f"{sku} is sold out")
                 product.value.stock -= count
-                order.cents += count * product.value.cents
+                cents += count * product.value.cents
                 tx.put(products, sku, product.value)
-            tx.put(own, order_id, order)
-            return order
+            if cents != order.cents:
+                raise HTTPException(409, "a price has changed: look at the cart again")
+            tx.put(own, str(order.number), order)
 
-        order = await kv.transaction(buy)
-
-        # An earlier attempt may have ended right after its commit, so this runs for a repeated order too.
-        def without_order(cart: Cart) -> Cart:
-            if order_id not in cart.ordered:
-                cart.items = {sku: max(0, count - order.items.get(sku, 0)) for sku, count in cart.items.items()}
-                cart.ordered = [*cart.ordered[-19:], order_id]
-            return cart
-
-        await carts.update(user, without_order)
+        await kv.transaction(buy)
         return order
 
     return app

@@ -30,27 +30,34 @@ def test_products_come_in_pages_by_price(shop):
 
 
 def test_the_last_lamp_is_sold_once(shop):
-    users = ["ada", "bob", "cy"]
-    for user in users:
-        shop.post(f"/users/{user}/cart/lamp")
+    carts = {user: shop.post(f"/users/{user}/cart/lamp").json() for user in ["ada", "bob", "cy"]}
     with ThreadPoolExecutor() as pool:
-        statuses = pool.map(lambda user: shop.put(f"/users/{user}/orders/1").status_code, users)
+        statuses = pool.map(lambda user: shop.post(f"/users/{user}/orders", json=carts[user]).status_code, carts)
     assert sorted(statuses) == [200, 409, 409]
+    assert list(shop.get("/products").json()["products"]) == ["pen", "ink"]
 
 
 def test_a_second_click_buys_nothing_more(shop, kv):
-    shop.post("/users/ada/cart/pen", params={"count": 2})
-    assert [shop.put("/users/ada/orders/1").json() for _ in range(2)] == [{"items": {"pen": 2}, "cents": 400}] * 2
+    seen = shop.post("/users/ada/cart/pen", params={"count": 2}).json()
+    with ThreadPoolExecutor() as pool:
+        assert list(pool.map(lambda _: shop.post("/users/ada/orders", json=seen).json(), range(2))) == [seen] * 2
     assert kv.consistent_bucket("products").get("pen").value["stock"] == 48
-    assert shop.put("/users/ada/orders/2").status_code == 409
+    assert shop.get("/users/ada/cart").json() == {"number": 2, "items": {}, "cents": 0}
 
 
-def test_a_retry_empties_the_cart_that_its_first_attempt_has_left(shop, kv):
-    shop.post("/users/ada/cart/pen", params={"count": 3})
-    kv.consistent_bucket("orders", ordered=True).collection("ada").put("1", {"items": {"pen": 2}, "cents": 400})
-    for _ in range(2):
-        assert shop.put("/users/ada/orders/1").status_code == 200
-    assert kv.documents("carts").get("ada").value["items"] == {"pen": 1}
+def test_an_order_is_for_the_cart_that_was_seen(shop):
+    on_phone = shop.post("/users/ada/cart/pen").json()
+    on_laptop = shop.post("/users/ada/cart/ink").json()
+    assert shop.post("/users/ada/orders", json=on_phone).json() == {"number": 1, "items": {"pen": 1}, "cents": 200}
+    assert shop.post("/users/ada/orders", json=on_laptop).status_code == 409
+    assert shop.get("/users/ada/cart").json() == {"number": 2, "items": {"ink": 1}, "cents": 500}
+
+
+def test_an_order_is_for_the_price_that_was_seen(shop, kv):
+    seen = shop.post("/users/ada/cart/pen").json()
+    kv.consistent_bucket("products").patch("pen", {"cents": 300})
+    assert shop.post("/users/ada/orders", json=seen).status_code == 409
+    assert kv.consistent_bucket("products").get("pen").value["stock"] == 50
 
 
 def test_no_client_can_store_a_broken_cart(shop, kv):
@@ -69,6 +76,5 @@ def test_an_order_is_confirmed_although_the_first_mail_fails(kvorum_url):
 
     with TestClient(create_app([kvorum_url], 60, send_mail)) as shop, pytest.warns(kvorum.KvorumWarning):
         shop.put("/products", json=CATALOG)
-        shop.post("/users/ada/cart/ink")
-        shop.put("/users/ada/orders/7")
-        assert mails.get(timeout=60) == ("ada/7", "ada", "Your order 7 costs 5.00.")
+        shop.post("/users/ada/orders", json=shop.post("/users/ada/cart/ink").json())
+        assert mails.get(timeout=60) == ("ada/1", "ada", "Your order 1 costs 5.00.")
