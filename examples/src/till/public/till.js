@@ -1,75 +1,129 @@
 /** Shows what each site has, and sends a change to the site at which it was made. */
-const [cable, problem, template] = ["#cable", "#problem", "template"].map((each) => document.querySelector(each));
+const $ = (selector) => document.querySelector(selector);
+const isEdited = (field) => field.classList.contains("edited");
 
 async function send(method, path, body) {
-  const request = { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-  const answer = await fetch(`/api/${path}`, request);
-  problem.textContent = answer.ok ? "" : await answer.text();
-  return answer.ok;
-}
-
-function showSite(site, { link, products }) {
-  const section = document.getElementById(site);
-  Object.assign(section.querySelector("output"), { value: `link: ${link.state}`, className: link.state });
-  const rows = products.map((product, place) => {
-    const path = `${site}/${encodeURIComponent(product.key)}`;
-    const row =
-      document.getElementById(path) ??
-      section.children[place].insertAdjacentElement("afterend", newRow(path, product.key));
-    showProduct(row, product);
-    return row;
+  const headers = { "content-type": "application/json" };
+  const request = { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) };
+  const answer = await fetch(`/api/${path}`, request).catch(() => {
+    throw new Error("The server did not answer. Look whether your change was made before you repeat it.");
   });
-  for (const row of section.querySelectorAll("fieldset")) if (!rows.includes(row)) row.remove();
+  if (!answer.ok) throw new Error(await answer.text());
+  return answer.json();
 }
 
-function newRow(path, key) {
-  const row = Object.assign(template.content.firstElementChild.cloneNode(true), { id: path });
+/** Requests take turns, so that a slow read never shows the state before a change that was already made. */
+let turn = Promise.resolve();
+function act(change) {
+  $("#problem").textContent = "";
+  turn = turn
+    .then(change)
+    .catch(({ message }) => ($("#problem").textContent = message))
+    .then(refresh);
+}
+
+async function refresh() {
+  const view = await send("GET", "").catch(() => undefined);
+  $("#offline").hidden = view !== undefined;
+  for (const site of ["office", "till"]) {
+    const state = view?.[site].link.state ?? "unknown";
+    const output = $(`#${site} output`);
+    if (output.className !== state) Object.assign(output, { value: `link: ${state}`, className: state });
+    if (view) showProducts($(`#${site}`), view[site].products);
+  }
+  if (!view) return;
+  const textContent = view.isCut ? "Restore the link" : "Cut the link";
+  if ($("#cable").textContent !== textContent) Object.assign($("#cable"), { textContent, hidden: false });
+  $("#cable").onclick = () => act(() => send("PUT", "cable", { isCut: !view.isCut }));
+}
+
+function showProducts(section, products) {
+  const focused = document.activeElement;
+  let previous = section.firstElementChild;
+  const rows = products.map((product) => {
+    const id = `${section.id}/stock/${encodeURIComponent(product.key)}`;
+    previous =
+      document.getElementById(id) ?? previous.insertAdjacentElement("afterend", newRow(section.id, id, product));
+    return showProduct(previous, product);
+  });
+  for (const row of section.querySelectorAll("fieldset")) {
+    if (rows.includes(row)) continue;
+    if (row.querySelector(".edited")) row.elements.warning.value = "This product has been deleted meanwhile.";
+    else row.remove();
+  }
+  if (!focused.isConnected) section.focus({ preventScroll: true });
+}
+
+function newRow(site, id, { key, sku }) {
+  const row = Object.assign($("template").content.firstElementChild.cloneNode(true), { id, ariaLabel: key });
   const { label, shelf, price, sell, restock, delete: remove } = row.elements;
   row.querySelector("span").textContent = key;
-  label.onchange = () => label.reportValidity() && send("PATCH", path, { label: label.value });
-  shelf.onchange = () => shelf.reportValidity() && send("PATCH", path, { shelf: shelf.value });
-  price.onchange = async () => {
-    if (price.reportValidity() && !(await send("PUT", `${path}/price`, { price: price.valueAsNumber })))
-      price.value = price.dataset.stored;
+  for (const field of [label, shelf]) saveEdits(field, id, (item) => ({ ...item, [field.name]: field.value }));
+  saveEdits(price, `${site}/prices/${encodeURIComponent(sku)}`, () => price.valueAsNumber);
+  sell.onclick = () => act(() => send("POST", `${id}/count`, { by: -1 }));
+  restock.onclick = () => act(() => send("POST", `${id}/count`, { by: 10 }));
+  remove.onclick = () => {
+    const { value, context } = row.item;
+    if (confirm(`Delete ${value.label} (${key})?`)) act(() => send("DELETE", id, { context }));
   };
-  sell.onclick = () => send("PATCH", path, { increment: { "/stock": -1 } });
-  restock.onclick = () => send("PATCH", path, { increment: { "/stock": 10 } });
-  remove.onclick = () => send("DELETE", path);
   return row;
 }
 
-function showProduct(row, { value, price, questions, context }) {
-  for (const field of row.querySelectorAll("input, output")) {
-    // An unchanged field is left alone, because a person may be typing in it.
-    const text = String({ ...value, price }[field.name] ?? "");
-    if (field.dataset.stored !== text) field.value = field.dataset.stored = text;
+/** A field stays edited, and keeps its text, until the site has stored that text or the user has discarded it. */
+function saveEdits(field, path, valueOf) {
+  async function save() {
+    if (!isEdited(field)) return;
+    if (!field.checkValidity()) throw new Error(`Not saved: ${field.validationMessage}`);
+    const text = field.value;
+    const value = valueOf(field.base?.value);
+    field.base = { ...(await send("PUT", path, { value, base: field.base })), value };
+    field.classList.toggle("edited", field.value !== text);
   }
-  if (row.dataset.context === context) return;
-  row.dataset.context = context;
-  row.querySelector("aside").replaceChildren(...questions.map((question) => newQuestion(row.id, question, context)));
+  field.oninput = () => field.classList.add("edited");
+  field.onblur = () => isEdited(field) && act(save);
+  field.onkeydown = ({ key }) => {
+    if (key === "Escape") field.classList.remove("edited");
+    if (key === "Escape" || key === "Enter") act(save);
+  };
 }
 
-function newQuestion(product, { path, candidates }, context) {
-  const line = Object.assign(document.createElement("p"), { textContent: `Which ${path.slice(1) || "product"}?` });
+function showProduct(row, { item, price }) {
+  const { value, questions } = (row.item = item);
+  const shown = { ...value, price: price?.value, warning: value.stock < 0 ? `Oversold by ${-value.stock}.` : "" };
+  for (const field of row.querySelectorAll("input:not(.edited), output")) {
+    field.base = field.name === "price" ? price : item;
+    const text = String(shown[field.name] ?? "");
+    if (field.value !== text) field.value = text;
+  }
+  const asked = JSON.stringify(questions);
+  if (row.asked !== asked) row.querySelector("aside").replaceChildren(...questions.map((each) => ask(row, each)));
+  return Object.assign(row, { asked });
+}
+
+/** The path "" is the whole product. A candidate without a value is its deletion. */
+function ask(row, { path, candidates }) {
+  const line = document.createElement("p");
+  line.textContent = path === "" ? "Keep this product?" : `Which ${path.slice(1)}?`;
   for (const { value, site } of candidates) {
     const button = line.appendChild(document.createElement("button"));
-    button.textContent = `${JSON.stringify(value)}, from ${site}`;
-    button.onclick = () => send("POST", `${product}/decision`, { answers: { [path]: value }, context });
+    const kept = path === "" && value ? `Keep ${value.label}, ${value.stock} on ${value.shelf}` : value;
+    button.textContent = `${kept ?? "Delete it"} (${site})`;
+    button.onclick = () => {
+      const { context } = row.item;
+      act(() => send("POST", `${row.id}/decision`, { path, value, context }));
+    };
   }
   return line;
 }
 
-async function refresh() {
-  try {
-    const { isCut, office, till } = await (await fetch("/api")).json();
-    cable.textContent = isCut ? "Restore the link" : "Cut the link";
-    cable.onclick = () => send("PUT", "cable", { isCut: !isCut });
-    showSite("office", office);
-    showSite("till", till);
-    setTimeout(() => void refresh(), 250);
-  } catch {
-    problem.textContent = "The example has ended. Start it again, and reload this page.";
-  }
-}
+addEventListener("beforeunload", (event) => $(".edited") && event.preventDefault());
+// The second half of a double click must not press a button that the first has moved under the pointer.
+let pressed;
+const guard = (event) =>
+  event.detail < 2 ? (pressed = event.target) : event.target !== pressed && event.stopPropagation();
+addEventListener("click", guard, { capture: true });
 
-await refresh();
+for (;;) {
+  await (turn = turn.then(refresh));
+  await new Promise((resolve) => setTimeout(resolve, 250));
+}
