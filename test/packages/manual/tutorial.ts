@@ -23,6 +23,7 @@ async function save(page: Page, name: string, cook?: string): Promise<void> {
   await page.getByLabel("Dish").fill(name);
   if (cook !== undefined) await page.getByLabel("Who brings it?").fill(cook);
   await click(page, "Save");
+  await page.getByRole("dialog").waitFor({ state: "hidden" });
 }
 
 /** Each test continues where the one before it has ended. */
@@ -40,6 +41,7 @@ export function describeTutorial(tarball: string, reader: () => Reader): void {
 
     async function signIn(name: string): Promise<ConsolePage> {
       const opened = await openPage(project.origin, WINDOW);
+      opened.page.on("dialog", (question) => void question.accept());
       await opened.page.getByLabel("Your name").fill(name);
       await click(opened.page, "Sign in");
       return opened;
@@ -67,6 +69,7 @@ export function describeTutorial(tarball: string, reader: () => Reader): void {
       await bothSee("Garlic bread|Bob|Remove");
       await add(ada, "Dessert");
       await bothSee("Dessert|Ada|Remove");
+      await status(ada).toBe("Hello, Ada! Dishes from you: 2");
 
       const { page: eve } = await signIn("Eve");
       await status(eve).toMatch(/grant/);
@@ -81,13 +84,19 @@ export function describeTutorial(tarball: string, reader: () => Reader): void {
       await bothSee("Tiramisu|Grandma|Edit|Remove");
       await save(bob, "Apple pie");
       await bothSee("Apple pie|Grandma|Edit|Remove|Tiramisu (Ada)|Apple pie (Bob)");
+      await soon(() => bob.locator(":focus").textContent()).toBe("Edit");
       await windows[0]?.picture("tutorial");
       await click(bob, "Tiramisu (Ada)");
       await bothSee("Tiramisu|Grandma|Edit|Remove");
     });
 
     it("a guest resolves the conflict between a removal and an edit", async () => {
-      await add(ada, "Punch");
+      await click(ada, "Add a dish");
+      await ada.getByLabel("Dish").fill("Punch");
+      await ada.locator("dialog form").evaluate((form: HTMLFormElement) => {
+        for (let clicks = 0; clicks < 2; clicks++) form.querySelector("button")?.click();
+      });
+      await status(ada).toBe("Hello, Ada! Dishes from you: 2");
       await bothSee("Punch|Ada|Edit|Remove");
       await onDessert(bob, "Edit");
       await onDessert(ada, "Remove");
@@ -106,6 +115,7 @@ export function describeTutorial(tarball: string, reader: () => Reader): void {
       await onDessert(bob, "Edit");
       for (const hearts of [0, 1]) await onDessert(ada, `♥ ${hearts}`);
       await dessert(ada).toBe("Tiramisu|Grandma|♥ 2|Edit|Remove");
+      expect(await ada.locator(":focus").textContent()).toBe("♥ 2");
       await save(bob, "Trifle");
       await dessert(ada).toBe("Trifle|Grandma|♥ 2|Edit|Remove");
       await dessert(bob).toBe("Trifle|Grandma|Edit|Remove");
