@@ -1,6 +1,6 @@
 // tier: more
 /** Whatever the reader chooses, the real nodes do what the chapter says. test/playground has the same in a browser. */
-import { Rng } from "@kvorum/core";
+import { Rng, type Sibling } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../core/test/primitives.js";
 import { FreePlay } from "../src/chapters/free-play.js";
@@ -10,6 +10,7 @@ import { COPIES, Partition } from "../src/chapters/partition.js";
 import { PreferenceList } from "../src/chapters/preference-list.js";
 import { Quorums } from "../src/chapters/quorums.js";
 import { VectorClocks } from "../src/chapters/vector-clocks.js";
+import { clockOf } from "../src/cluster/clocks.js";
 import { versionsText } from "../src/cluster/words.js";
 import { play, plays, R, W, type Move } from "./moves.js";
 
@@ -68,19 +69,17 @@ describe("the chapters", () => {
     [["By hand", ["milk", 0], ["bread", 2]], "2 bread, 6 eggs"],
   ])("resolves two concurrent writes by %j to %s", (moves, cart) => {
     const chapter = new VectorClocks(primitives);
-    const clocks = (read: typeof chapter.conflict): string[] | undefined =>
-      read?.versions
-        .map((version) =>
-          chapter
-            .clockOf(version)
-            .map(({ actor, count }) => `${actor}:${count}`)
-            .join(),
-        )
-        .sort();
+    const clocks = (versions: readonly Sibling[] = []): string[] =>
+      versions.map((version) =>
+        clockOf(chapter.cluster.labels, version)
+          .map(({ actor, count }) => `${actor}:${count}`)
+          .join(),
+      );
     play(chapter, "Write both at once");
-    expect(clocks(chapter.conflict)).toEqual(["n2:1,n3:1", "n3:2"]);
+    expect(clocks(chapter.conflict?.siblings)).toEqual(["n3:2", "n2:1,n3:1"]);
+    expect(chapter.told).toContain("v2 is ahead in the counter of n3 (2 > 1) and v3 in the counter of n2 (1 > 0)");
     play(chapter, ...moves, "Write it back");
-    expect(clocks(chapter.resolved)).toEqual(["n2:1,n3:3"]);
+    expect(clocks(chapter.cluster.versionsOn("n1"))).toEqual(["n2:1,n3:3"]);
     for (const name of chapter.cluster.world.names) expect(versionsText(chapter.cluster.versionsOn(name))).toBe(cart);
   });
 
@@ -123,16 +122,6 @@ describe("the chapters", () => {
 });
 
 describe("free play", () => {
-  it("keeps the changes of both sides of a cut, as its text suggests", () => {
-    const chapter = new FreePlay(primitives);
-    const [alice, bob] = chapter.shoppers;
-    play(chapter, [W, 1], [R, 1], `Cut off ${bob.via}`, "Alice: more milk", "Bob: more milk", "Bob: more eggs");
-    play(chapter, `Reconnect ${bob.via}`, [R, 3]);
-    chapter.cluster.world.run(5_000);
-    play(chapter, "Alice: Read");
-    expect(chapter.screens.get(alice)?.status.text).toBe("Merged 2 versions. Read: 3 milk, 1 egg.");
-  });
-
   it("tells the client of a dead node, and refills a wiped one", () => {
     const chapter = new FreePlay(primitives, 3);
     const [alice] = chapter.shoppers;

@@ -60,7 +60,7 @@ export const chapters: Readonly<Record<ChapterId, ChapterEntry>> = {
   "free-play": {
     name: "Free play",
     question: "Break it yourself",
-    idea: "Alice and Bob share a cart. Each change reads the cart, merges any concurrent versions by adding up their changes, and writes it back. Try a network partition: set W and R to 1, cut off Bob's node, let both of them shop, and reconnect the node.",
+    idea: "Alice and Bob share a cart. Each change reads the cart and writes it back. To make a conflict, set W and R to 1, cut off Bob's node, and let both of them shop. Then reconnect the node, wait until the siblings meet on the disks, and read.",
     Chapter: FreePlay,
   },
 };

@@ -47,6 +47,8 @@ export abstract class Chapter {
   isDone = false;
   /** Whether time also passes while nothing waits. If not, the same choices always give the same states. */
   readonly isEndless: boolean = false;
+  /** Whether the page shows every version on every disk, with its clock. */
+  readonly showsDisks: boolean = false;
   /** How many times slower than real time the followed messages fly. */
   slowness = 36;
   readonly shoppers: readonly Shopper[] = [];

@@ -1,22 +1,27 @@
-/** Free play: two clients edit a cart while the reader cuts the network, kills nodes, wipes their disks and adds more. */
+/** Free play: two clients edit a cart and resolve its conflicts, while the reader cuts the network, kills nodes, wipes their disks and adds more. */
 import type { Primitives } from "@kvorum/core";
-import { cartText, ITEMS, SUMS, withQuantity, type Cart, type Item } from "../cluster/cart.js";
+import { cartOfBytes, cartText, ITEMS, withQuantity, type Cart, type Item } from "../cluster/cart.js";
 import { Cluster, NODES_MAX, type Script } from "../cluster/cluster.js";
 import { NOTHING_READ, RequestFailed, Shopper } from "../cluster/shopper.js";
 import type { Flight } from "../cluster/traffic.js";
 import { ofRepair, ofRequests, ofTransfers } from "../cluster/words.js";
 import { Chapter, type Button, type Control, type Note, type Task } from "./chapter.js";
+import { Conflict, type Draft } from "./conflict.js";
 import { quorumSliders } from "./quorums.js";
 
 /** What a client shows. */
 export interface Screen {
-  cart: Cart;
+  /** One cart, or one for each sibling. */
+  carts: readonly Cart[];
+  /** Stays after it was resolved, until the client's next read. */
+  conflict?: Conflict | undefined;
   status: Note;
   isWaiting: boolean;
 }
 
 export class FreePlay extends Chapter {
   override readonly isEndless = true;
+  override readonly showsDisks = true;
   override slowness = 24;
   override readonly shoppers: readonly [Shopper, Shopper];
   readonly screens: ReadonlyMap<Shopper, Screen>;
@@ -30,7 +35,9 @@ export class FreePlay extends Chapter {
     const cart = { milk: 1 };
     this.marked = [cluster.cartKey.partition];
     this.shoppers = [new Shopper(cluster, "Alice", owners[0]), new Shopper(cluster, "Bob", owners[1])];
-    this.screens = new Map(this.shoppers.map((each) => [each, { cart, status: { text: "" }, isWaiting: false }]));
+    this.screens = new Map(
+      this.shoppers.map((each) => [each, { carts: [cart], status: { text: "" }, isWaiting: false }]),
+    );
     cluster.prepare(this.shoppers[0].put(cart, NOTHING_READ));
     cluster.prepare(this.untilEqual(owners));
     cluster.traffic.follow = (flight) => this.#wordsFor(flight);
@@ -41,9 +48,10 @@ export class FreePlay extends Chapter {
   }
 
   override controls(): readonly Control[] {
-    const ofShoppers = this.shoppers.flatMap((shopper) => [
+    const ofShoppers = [...this.screens].flatMap(([shopper, { conflict }]) => [
       this.readButton(shopper),
       ...ITEMS.flatMap((item) => this.itemButtons(shopper, item)),
+      ...(conflict === undefined ? [] : this.conflictControls(conflict)),
     ]);
     const ofNodes = this.cluster.world.names.flatMap((name) => this.nodeButtons(name));
     return [...super.controls(), ...ofShoppers, ...ofNodes, this.addButton()];
@@ -64,16 +72,30 @@ export class FreePlay extends Chapter {
   }
 
   readButton(shopper: Shopper): Button {
-    return this.#request(shopper, `${shopper.name}: Read`, "Read", undefined);
+    return this.#request(shopper, "Read", (screen) => this.#update(shopper, screen, undefined));
   }
 
   /** One less and one more. */
   itemButtons(shopper: Shopper, item: Item): [Button, Button] {
-    const by = (change: number) => (cart: Cart) => withQuantity(cart, item, (cart[item] ?? 0) + change);
-    return [
-      this.#request(shopper, `${shopper.name}: less ${item}`, "−", by(-1)),
-      this.#request(shopper, `${shopper.name}: more ${item}`, "+", by(1)),
-    ];
+    const button = (name: string, text: string, by: number): Button => {
+      const change = (cart: Cart): Cart => withQuantity(cart, item, (cart[item] ?? 0) + by);
+      return { ...this.#request(shopper, name, (screen) => this.#update(shopper, screen, change)), text };
+    };
+    return [button(`less ${item}`, "−", -1), button(`more ${item}`, "+", 1)];
+  }
+
+  conflictControls(conflict: Conflict): Control[] {
+    const { shopper, draft } = conflict;
+    const screen = this.screens.get(shopper) as Screen;
+    if (conflict.isWritten) {
+      const press = (): void => void (screen.conflict = undefined);
+      return [{ kind: "button", name: `${shopper.name}: Close`, text: "Close", press }];
+    }
+    const choices = conflict
+      .controls()
+      .map((each) => ({ ...each, name: `${shopper.name}: ${each.name}`, text: each.name, isOff: screen.isWaiting }));
+    const write = this.#request(shopper, "Write it back", () => this.#writeBack(screen, conflict, draft as Draft));
+    return [...choices, { ...write, isMain: true, isOff: screen.isWaiting || draft === undefined }];
   }
 
   nodeButtons(name: string): Button[] {
@@ -117,34 +139,48 @@ export class FreePlay extends Chapter {
     return words ?? (this.followsAll ? "" : undefined);
   }
 
-  #request(shopper: Shopper, name: string, text: string, change: ((cart: Cart) => Cart) | undefined): Button {
+  /** A button for something that a client asks of the cluster. A client does one such thing at a time. */
+  #request(shopper: Shopper, text: string, script: (screen: Screen) => Script): Button {
     const screen = this.screens.get(shopper) as Screen;
-    return { ...this.action(name, () => this.#update(shopper, screen, change), false), text, isOff: screen.isWaiting };
+    function* whole(): Script {
+      screen.isWaiting = true;
+      try {
+        yield* script(screen);
+      } catch (error) {
+        if (!(error instanceof RequestFailed)) throw error;
+        screen.status = { text: `Failed: ${error.message}`, tone: "bad" };
+      }
+      screen.isWaiting = false;
+    }
+    return { ...this.action(`${shopper.name}: ${text}`, whole, false), text, isOff: screen.isWaiting };
   }
 
-  /** Reads, merges what it got, and if there is a change, writes: what `update` of the client library does. */
+  /** Reads, and writes the change if there is one. Siblings stop it: the write would end a conflict that the reader has not seen. */
   *#update(shopper: Shopper, screen: Screen, change: ((cart: Cart) => Cart) | undefined): Script {
-    screen.isWaiting = true;
     screen.status = { text: "Reading…" };
-    try {
-      const read = yield* shopper.get();
-      const { length } = read.versions;
-      const sums = length === 0 ? {} : (shopper.merge(read, SUMS).draft as Cart);
-      // If both have taken the same things out, a sum is below zero.
-      screen.cart = ITEMS.reduce((cart, item) => withQuantity(cart, item, sums[item] ?? 0), sums);
-      const merged = length > 1 ? `Merged ${length} versions. ` : "";
-      if (change !== undefined) {
-        const cart = change(screen.cart);
-        screen.status = { text: `${merged}Writing…` };
-        yield* shopper.put(cart, read);
-        screen.cart = cart;
-      }
-      const text = `${merged}${change === undefined ? "Read" : "Wrote"}: ${cartText(screen.cart)}.`;
-      screen.status = { text, tone: length > 1 ? "open" : undefined };
-    } catch (error) {
-      if (!(error instanceof RequestFailed)) throw error;
-      screen.status = { text: `Failed: ${error.message}`, tone: "bad" };
+    const read = yield* shopper.get();
+    screen.carts = read.versions.map(({ value }) => cartOfBytes(value));
+    if (read.versions.length > 1) {
+      screen.conflict = screen.conflict?.isOpenIn(read) === true ? screen.conflict : new Conflict(shopper, read);
+      const next = change === undefined ? "Resolve them below." : "Nothing was changed: first resolve them below.";
+      screen.status = { text: `Read ${read.versions.length} siblings. ${next}`, tone: "open" };
+      return;
     }
-    screen.isWaiting = false;
+    screen.conflict = undefined;
+    let [cart = {}] = screen.carts;
+    if (change !== undefined) {
+      cart = change(cart);
+      screen.status = { text: "Writing…" };
+      yield* shopper.put(cart, read);
+      screen.carts = [cart];
+    }
+    screen.status = { text: `${change === undefined ? "Read" : "Wrote"}: ${cartText(cart)}.` };
+  }
+
+  *#writeBack(screen: Screen, conflict: Conflict, draft: Draft): Script {
+    screen.status = { text: "Writing…" };
+    yield* conflict.writeBack(draft);
+    screen.carts = [draft.cart];
+    screen.status = { text: `Wrote back: ${cartText(draft.cart)}.` };
   }
 }

@@ -5,6 +5,7 @@
 import { decodeRecord, versionsOf, type KeyId, type Node, type Primitives, type Sibling } from "@kvorum/core";
 import { calmShape, SimulatedWorld, type WorldShape } from "@kvorum/simulator/browser";
 import { BUCKET, CART_KEY } from "./cart.js";
+import { Labels } from "./labels.js";
 import { Traffic } from "./traffic.js";
 
 export const NODES_MIN = 3;
@@ -40,6 +41,7 @@ export class Cluster {
   readonly world: SimulatedWorld;
   readonly traffic: Traffic;
   readonly cartKey: KeyId;
+  readonly labels = new Labels();
   /** The nodes that reach each other, but none of the rest. */
   cutOff: readonly string[] = [];
   /** The reader's time begins here, after the preparations. */
@@ -150,7 +152,9 @@ export class Cluster {
   }
 
   versionsIn(body: Uint8Array): readonly Sibling[] {
-    return body.length === 0 ? [] : versionsOf(this.#states.decode(body));
+    const versions = body.length === 0 ? [] : versionsOf(this.#states.decode(body));
+    this.labels.learn(versions);
+    return versions;
   }
 
   /** The versions of a cart on a node's disk, whether the node runs or not. */

@@ -5,11 +5,11 @@ import { cartOfBytes, cartText } from "./cart.js";
 import type { Cluster } from "./cluster.js";
 import type { Flight } from "./traffic.js";
 
-/** The cart, or how many versions of it there are. */
+/** The cart, or how many siblings it has. */
 export function versionsText(versions: readonly Sibling[]): string {
   const [first] = versions;
   if (first === undefined) return "no cart";
-  return versions.length > 1 ? `${versions.length} versions` : cartText(cartOfBytes(first.value));
+  return versions.length > 1 ? `${versions.length} siblings` : cartText(cartOfBytes(first.value));
 }
 
 /** Reads, writes and hints. */

@@ -25,7 +25,14 @@ export function Figure({
   if (chapter instanceof Partition) return <Shares of={chapter} />;
   if (chapter instanceof PreferenceList) return <Places of={chapter} />;
   if (chapter instanceof Quorums) return <Trials of={chapter} />;
-  if (chapter instanceof VectorClocks) return <Lineage of={chapter} />;
+  if (chapter instanceof VectorClocks) {
+    return (
+      <>
+        <h2>The history of the cart</h2>
+        <Lineage labels={chapter.cluster.labels} ancestor={chapter.ancestor.versions[0]} conflict={chapter.conflict} />
+      </>
+    );
+  }
   if (chapter instanceof Gossip) return <Opinions of={chapter} />;
   if (chapter instanceof MerkleTrees) return <Descent of={chapter} />;
   return chapter instanceof FreePlay ? <Workbench of={chapter} startOver={startOver} /> : null;

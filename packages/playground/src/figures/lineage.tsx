@@ -1,75 +1,63 @@
-/** The figure of chapter 4: the cart's versions with their clocks, and which was made from which. */
+/** The figure of a conflict: the siblings with their clocks, what they were made from, and what is made from them. */
 import type { Sibling } from "@kvorum/core";
-import type { ComponentChildren } from "preact";
-import type { VectorClocks } from "../chapters/vector-clocks.js";
-import { cartOfBytes, cartText } from "../cluster/cart.js";
-import { colourOf } from "../page/who.js";
+import type { Conflict } from "../chapters/conflict.js";
+import { cartText } from "../cluster/cart.js";
+import type { Labels } from "../cluster/labels.js";
+import { Version } from "./version.js";
 
-export function Lineage({ of: chapter }: { readonly of: VectorClocks }) {
-  const { ancestor, conflict, resolved, draft } = chapter;
-  const card = (title: string, version: Sibling) => (
-    <Card key={title} title={title} cart={cartText(cartOfBytes(version.value))}>
-      <span class="dim">clock</span>
-      {chapter.clockOf(version).map(({ actor, count }) => (
-        <span key={actor} class={`chip ${colourOf(actor.slice(0, 2))}`}>
-          {actor}: {count}
-        </span>
-      ))}
-    </Card>
+interface Props {
+  readonly labels: Labels;
+  readonly ancestor?: Sibling | undefined;
+  readonly conflict: Conflict | undefined;
+}
+
+export function Lineage({ labels, ancestor, conflict }: Props) {
+  return (
+    <div class="lineage">
+      {ancestor !== undefined && (
+        <div>
+          <Version of={ancestor} labels={labels} note="the original" />
+        </div>
+      )}
+      {ancestor !== undefined && conflict !== undefined && <Fork ways={conflict.siblings.length} />}
+      {conflict !== undefined && (
+        <div class="siblings">
+          {conflict.siblings.map((version, at, all) => (
+            <Version key={labels.of(version)} of={version} labels={labels} rivals={all.toSpliced(at, 1)} />
+          ))}
+        </div>
+      )}
+      {conflict !== undefined && <Result of={conflict} labels={labels} />}
+    </div>
   );
-  const siblings = conflict?.versions.toSorted((a, b) => a.stamp - b.stamp);
+}
+
+/** Has its place before a way is chosen, so that the buttons below it do not move. */
+function Result({ of: conflict, labels }: { readonly of: Conflict; readonly labels: Labels }) {
+  const { draft, result, isWritten } = conflict;
   return (
     <>
-      <h2>The versions of the cart</h2>
-      <div class="lineage">
-        <div>{ancestor.versions.map((version) => card(`Original, through ${version.origin.node}`, version))}</div>
-        {siblings !== undefined && (
-          <>
-            <Fork />
-            <div class={resolved === undefined ? "waits" : ""}>
-              {siblings.map((version) => card(`${version.origin.writer}, through ${version.origin.node}`, version))}
-            </div>
-          </>
-        )}
-        {draft !== undefined && (
-          <>
-            <Fork isJoin />
-            <div class={resolved === undefined ? "draft" : "result"}>
-              {resolved?.versions.map((version) => card(`Written back through ${version.origin.node}`, version)) ?? (
-                <Card title={draft.way} cart={cartText(draft.cart)}>
-                  <span class="dim">not written yet</span>
-                </Card>
-              )}
-            </div>
-          </>
+      <Fork ways={conflict.siblings.length} isJoin />
+      <div class={isWritten ? "result" : "draft"}>
+        {result === undefined ? (
+          <div class="version">
+            <b>{draft === undefined ? "?" : cartText(draft.cart)}</b>
+            <small>{isWritten ? "written back" : draft === undefined ? "not resolved yet" : "a draft"}</small>
+          </div>
+        ) : (
+          <Version of={result} labels={labels} />
         )}
       </div>
     </>
   );
 }
 
-function Card({
-  title,
-  cart,
-  children,
-}: {
-  readonly title: string;
-  readonly cart: string;
-  readonly children: ComponentChildren;
-}) {
-  return (
-    <div class="version">
-      <small>{title}</small>
-      <b>{cart}</b>
-      <p>{children}</p>
-    </div>
-  );
-}
-
-function Fork({ isJoin = false }: { readonly isJoin?: boolean }) {
+/** Siblings stand two in a row, so a single line leads to more than two. */
+function Fork({ ways, isJoin = false }: { readonly ways: number; readonly isJoin?: boolean }) {
+  const path = ways === 2 ? "M50 0C50 14 25 6 25 20M50 0C50 14 75 6 75 20" : "M50 0V20";
   return (
     <svg class={isJoin ? "join" : ""} viewBox="0 0 100 20" preserveAspectRatio="none" aria-hidden="true">
-      <path d="M50 0C50 14 25 6 25 20M50 0C50 14 75 6 75 20" vector-effect="non-scaling-stroke" />
+      <path d={path} vector-effect="non-scaling-stroke" />
     </svg>
   );
 }

@@ -35,10 +35,10 @@ export function ControlView({ of: control, isLocked = false }: { readonly of: Co
       </Press>
     );
   }
-  const { name, min, max, value } = control;
+  const { name, text = name, min, max, value } = control;
   return (
     <label class="slider">
-      <span>{name}</span>
+      <span>{text}</span>
       <input
         type="range"
         {...{ min, max, value }}

@@ -4,6 +4,7 @@ import { useEffect, useReducer, useState } from "preact/hooks";
 import { chapters, type ChapterId } from "../chapters/all.js";
 import { sources } from "../chapters/sources.js";
 import type { Followed } from "../cluster/traffic.js";
+import { Disks } from "../figures/disks.js";
 import { Figure } from "../figures/figure.js";
 import { Act, Press } from "./controls.js";
 import { Messages } from "./messages.js";
@@ -88,6 +89,7 @@ export function Lesson({ id, primitives }: { readonly id: ChapterId; readonly pr
           <Ring chapter={chapter} selected={selected} />
           <Transport player={player} />
         </section>
+        {chapter.showsDisks && <Disks of={cluster} />}
         <Messages chapter={chapter} selected={selected} onSelect={select} />
       </div>
     </Act.Provider>

@@ -3,6 +3,7 @@ import { Icon } from "@kvorum/console";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { chapters, type ChapterId } from "../chapters/all.js";
 import { ControlView } from "./controls.js";
+import { useKeptFocus } from "./focus.js";
 import type { Player } from "./player.js";
 
 /** As in page.css. */
@@ -15,12 +16,7 @@ export function TaskView({ player, next }: { readonly player: Player; readonly n
   const shown = useRef({ task: chapter.task(), isDone: false });
   if (!isBusy) shown.current = { task: chapter.task(), isDone: chapter.isDone };
   const { task, isDone } = shown.current;
-  const box = useRef<HTMLElement>(null);
-  // If the control that had the focus is gone, the keyboard goes on at the next one.
-  const hadFocus = box.current?.contains(document.activeElement) === true;
-  useLayoutEffect(() => {
-    if (hadFocus && document.activeElement === document.body) box.current?.querySelector<HTMLElement>(".btn")?.focus();
-  });
+  const box = useKeptFocus((section) => section.querySelector<HTMLElement>(".btn"));
   // In one column, the ring is below the task. Both should be on the screen when something begins.
   useLayoutEffect(() => {
     if (isBusy && matchMedia(ONE_COLUMN).matches) box.current?.scrollIntoView();
