@@ -45,7 +45,7 @@ export default {
       "./log-disk-storage.js": inPackages("playground/src/cluster/no-log-engine.ts"),
     },
   },
-  build: { target: "es2022", assetsInlineLimit: 0, modulePreload: false, chunkSizeWarningLimit: 1_500 },
+  build: { target: "es2022", assetsInlineLimit: 0, modulePreload: false, chunkSizeWarningLimit: 1_600 },
   preview: { host: "127.0.0.1" },
   plugins: [policy, namedSources],
 };
