@@ -97,7 +97,7 @@ export function testEditing(cluster: () => Cluster): void {
   test("Ctrl+Enter twice saves once, and the next save builds on it, even if the key can't be read", async () => {
     const { page } = await openAccount("doubled");
     await replaceText(page, "100", "70");
-    await page.route("**/doubled/ada", (route) => route.abort());
+    await page.route("**/v1/kv/doubled/ada", (route) => route.abort());
     await page.keyboard.press("Control+Enter");
     await page.keyboard.press("Control+Enter");
     await page.getByText("Saved doubled/ada.").waitFor();

@@ -1,12 +1,12 @@
 /** The bar: where the user is, whether a member is down, and which node answers. */
 import { cluster, isStale } from "../data/live.js";
-import { signOut, token, tokenName } from "../data/token.js";
 import { pages, type Page } from "../pages/index.js";
 import { Icon } from "../parts/icon.js";
 import { Mark } from "../parts/mark.js";
 import { names } from "../parts/text.js";
 import { FindKey } from "./find-key.js";
 import { link } from "./router.js";
+import { SignOut } from "./sign-out.js";
 import { Who } from "./who.js";
 
 export function Bar({ current }: { readonly current: Page }) {
@@ -28,7 +28,7 @@ export function Bar({ current }: { readonly current: Page }) {
         <FindKey />
         <Whereabouts />
         <Who />
-        <SignedIn />
+        <SignOut />
       </div>
     </header>
   );
@@ -62,19 +62,6 @@ function Insecure({ members }: { readonly members: readonly string[] }) {
   return (
     <span class="alarm" title={why}>
       <Icon shape="bad" /> <span>Insecure</span>
-    </span>
-  );
-}
-
-function SignedIn() {
-  return token === "" ? null : (
-    <span class="signed-in">
-      <span class="cut" title="The name of your token">
-        {tokenName}
-      </span>
-      <button type="button" class="link" onClick={signOut}>
-        Sign out
-      </button>
     </span>
   );
 }

@@ -9,7 +9,7 @@ export interface KeyCommand {
   readonly label: string;
   /** Also shown at the foot of the page, not only in the list of all keys. */
   readonly shown?: boolean;
-  /** Also runs while the user types. */
+  /** Also runs while the user types in the page, but not in the bar above it. */
   readonly always?: boolean;
   run(): void;
 }
@@ -48,11 +48,31 @@ export function useKeys(offered: readonly KeyCommand[]): void {
 
 let first: { readonly key: string; readonly atMs: number } | undefined;
 
+/** The control that had the focus last, or what the person has clicked since. */
+let focused: Element | undefined;
+let typedAtMs = 0;
+addEventListener("focusin", ({ target }) => (focused = target instanceof Element ? target : undefined));
+addEventListener("pointerdown", ({ target }) => (focused = target instanceof Element ? target : undefined));
+
+/**
+ * Whether the field in which the person was typing has left the page, so that the rest of their word must not run
+ * commands. They have closed a dialog themselves, so its fields count only until they pause.
+ */
+function hasLostField(key: string, atMs: number): boolean {
+  if (key === "Escape" && document.activeElement === document.body) focused = undefined;
+  if (focused === undefined || !takesKey(focused, key) || (focused.isConnected && !focused.matches(":disabled")))
+    return false;
+  return focused.closest("dialog") === null || atMs - typedAtMs < PAIR_MS;
+}
+
 addEventListener("keydown", (event) => {
   const key = nameOf(event);
+  if (key === undefined) return;
+  const isTyping = takesKey(event.target, key) || hasLostField(key, event.timeStamp);
+  if (isTyping) typedAtMs = event.timeStamp;
   // The page behind a dialog must not act, and Esc is the dialog's.
-  if (key === undefined || document.querySelector("dialog[open]") !== null) return;
-  const isTyping = takesKey(event.target, key);
+  if (document.querySelector("dialog[open]") !== null) return;
+  if (isTyping && (event.target as Element).closest(".bar") !== null) return;
   const pair = first !== undefined && event.timeStamp - first.atMs < PAIR_MS ? `${first.key} ${key}` : undefined;
   first = undefined;
   const usable = commands.value.filter(

@@ -20,7 +20,12 @@ export function SignIn() {
   return (
     <form class="sign-in" onSubmit={submit}>
       <h1>This cluster requires a token</h1>
-      {why === "ended" && <p role="status">Your token has expired or was revoked. Sign in with another one.</p>}
+      {why === "ended" && (
+        <p role="status">
+          Your token has expired or was revoked. Sign in with another one. If it has the same name, you get your drafts
+          back. Otherwise they are erased.
+        </p>
+      )}
       <label for="token">Token</label>
       <input id="token" name="token" type="password" autocomplete="current-password" required />
       {(why === "refused" || why === "malformed" || why === "unchecked") && (

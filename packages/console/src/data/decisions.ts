@@ -1,6 +1,7 @@
 /** Every change of a key that a person makes is a decision: the node stores what it replaces, and can undo it. */
-import type { WriteBack } from "@kvorum/core/checks";
-import { ask, keyPath, path } from "./api.js";
+import type { WriteBack, WrittenValue } from "@kvorum/core/checks";
+import { bytesOf } from "../parts/content.js";
+import { ApiError, ask, get, keyPath, path } from "./api.js";
 import type { KeyName } from "./names.js";
 
 export interface Shown extends KeyName {
@@ -58,6 +59,37 @@ export function post<T>(to: string, body: object, method = "POST"): Promise<T> {
 
 export function conflictPath(name: KeyName, ...more: readonly string[]): string {
   return keyPath("conflicts", name, ...more);
+}
+
+export interface ReadVersion extends Omit<WrittenValue, "expires"> {
+  readonly dot: string;
+  readonly expires?: number | undefined;
+  readonly deleted?: boolean;
+}
+
+/**
+ * The values that a key has just before a decision. The page may be seconds old and a draft days, and a write that is
+ * concurrent with a delete survives it. So without this read, a save would bring a deleted or purged key back.
+ * @throws ApiError with the code `not-found` if the key has no value
+ */
+export async function valuesNow(name: KeyName): Promise<readonly ReadVersion[]> {
+  const { siblings } = await get<{ readonly siblings: readonly ReadVersion[] }>(conflictPath(name)).catch(
+    (error: unknown) => {
+      throw error instanceof ApiError ? new ApiError({ ...error.problem, effect: "none" }) : error;
+    },
+  );
+  const values = siblings.filter(({ deleted }) => deleted !== true);
+  if (values.length > 0) return values;
+  const detail = "the key was deleted meanwhile, or has expired";
+  throw new ApiError({ code: "not-found", status: 404, detail, effect: "none" });
+}
+
+/** Whether writing `value` gives this version. */
+export function isSameValue(version: ReadVersion, value: WrittenValue): boolean {
+  const isSameEnd = value.expires === undefined || value.expires === (version.expires ?? null);
+  if (!isSameEnd || version.contentType !== value.contentType) return false;
+  if (version.encoding === value.encoding) return version.value === value.value;
+  return bytesOf(version).join() === bytesOf(value).join();
 }
 
 /** Writes `result` in the place of what was shown. `how`: for the history. An edit of a `document` leaves other questions open. */

@@ -1,8 +1,9 @@
 /** The requests behind a person's actions on a conflict. If the node can undo one, the foot of the page offers that. */
 import { letterOf, writeBack, type Choice } from "@kvorum/core/checks";
 import { pausingUndo, tell, tellDecided } from "../../app/undo.js";
-import { get } from "../../data/api.js";
-import { conflictPath, decide, post } from "../../data/decisions.js";
+import { ApiError, get } from "../../data/api.js";
+import { conflictPath, decide, isSameValue, post, valuesNow } from "../../data/decisions.js";
+import { SAVED_BEFORE } from "../../data/for-people.js";
 import { titleOf, type KeyName } from "../../data/names.js";
 import { count } from "../../parts/text.js";
 import type { Assigned, Conflict } from "./types.js";
@@ -14,7 +15,13 @@ import type { Assigned, Conflict } from "./types.js";
 export function save(shown: Conflict, choice: Choice, how = ""): Promise<number> {
   return pausingUndo(async () => {
     const words = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : how;
-    const { resolution, newer, questions } = await decide(shown, writeBack(shown.siblings, choice), words);
+    const values = await valuesNow(shown);
+    const result = writeBack(shown.siblings, choice);
+    // After a save whose answer was lost, a second one would conflict with the first.
+    const isDecided = values.every(({ dot }) => !shown.siblings.some((each) => each.dot === dot));
+    if (isDecided && values.length === 1 && "value" in result && values.some((each) => isSameValue(each, result)))
+      throw new ApiError({ code: "context-used", status: 409, detail: SAVED_BEFORE, effect: "none" });
+    const { resolution, newer, questions } = await decide(shown, result, words);
     tellDecided(`Saved ${titleOf(shown)}.`, resolution);
     return questions === 0 ? 0 : newer;
   });

@@ -14,10 +14,11 @@ import { clockTime } from "../../parts/time.js";
 import { save, setNote } from "./actions.js";
 import { Assign } from "./assign.js";
 import { ClockDiagram } from "./clock-diagram.js";
-import { drafts, setDraft } from "./drafts.js";
-import type { Draft } from "./draft.js";
+import { conflictDrafts, drafts, setDraft } from "./drafts.js";
+import { typedIn, type Draft } from "./draft.js";
 import { KeyHistory } from "./history.js";
 import { MergeChoice } from "./merge-choice.js";
+import { OtherDrafts } from "./other-drafts.js";
 import type { ChoiceProps, Conflict } from "./types.js";
 import { WholeChoice } from "./whole-choice.js";
 
@@ -60,18 +61,22 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   };
 
   const decide = async (choice: Choice, how?: string): Promise<void> => {
+    const saved = drafts.peek().get(id) ?? {};
     setSaving(true);
     setError(undefined);
     try {
       const newer = await save(shown, choice, how);
-      setDraft(id, {});
-      if (newer === 0) return done();
-      setPartly({ replaced: shown, newer });
+      // What was typed while the save was on its way is not in the result, so it stays on the screen.
+      const isTypedSince = typedIn(drafts.peek().get(id) ?? saved).join() !== typedIn(saved).join();
+      if (!isTypedSince) setDraft(id, {});
+      if (newer === 0 && !isTypedSince) return done();
+      if (newer > 0) setPartly({ replaced: shown, newer });
       changed();
     } catch (failure) {
       setError(failure as Error);
       // The next save needs the context of a new read.
-      if (hasCode(failure, "context-used")) await get<Conflict>(conflictPath(shown)).then(show, setError);
+      if (hasCode(failure, "context-used") || hasCode(failure, "not-found"))
+        await get<Conflict>(conflictPath(shown)).then(show, setError);
     } finally {
       setSaving(false);
     }
@@ -139,6 +144,7 @@ export function ConflictDetail({ newest, changed, done }: Props) {
         </p>
       )}
       {isOver ? <Settled {...choice} shown={newest} /> : <Versions {...choice} key={editionOf(shown)} />}
+      {!isSaving && <OtherDrafts store={conflictDrafts} id={id} />}
       <KeyHistory of={newest.history} />
     </article>
   );
@@ -203,6 +209,7 @@ function Versions(props: ChoiceProps) {
 /** The key has no conflict any more. A text that the person had begun is not dropped for that. */
 function Settled({ shown: { siblings, ...name }, notes, draft, setDraft: set }: ChoiceProps) {
   const [only] = siblings;
+  const typed = typedIn(draft);
   return (
     <>
       {only === undefined ? (
@@ -214,16 +221,16 @@ function Settled({ shown: { siblings, ...name }, notes, draft, setDraft: set }: 
         </Empty>
       )}
       {notes}
-      {draft.text !== undefined && (
+      {typed.length > 0 && (
         <div class="result-editor">
           <p>
             <label for="draft">Your draft</label>
-            <small>The conflict was resolved before you saved this draft.</small>
+            <small>The conflict is resolved. Compare this with the key's value before you discard it.</small>
             <button type="button" class="link" onClick={() => set({})}>
               Discard it
             </button>
           </p>
-          <textarea id="draft" readOnly rows={10} value={draft.text.value} />
+          <textarea id="draft" readOnly rows={10} value={typed.join("\n")} />
         </div>
       )}
     </>

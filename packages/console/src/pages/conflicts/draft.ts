@@ -49,6 +49,12 @@ export function withChoice(draft: Draft, part: Part, choice: number | string | u
   return { ...draft, parts: [...others, { id: part.id, among: candidatesOf(part), ...made }] };
 }
 
+/** All that the person has typed: the whole result, and the values of parts, except for those with the IDs in `shown`. */
+export function typedIn({ text, parts = [] }: Draft, shown?: ReadonlyMap<string, string>): readonly string[] {
+  const values = parts.flatMap((part) => ("typed" in part && !shown?.has(part.id) ? [part.typed] : []));
+  return text === undefined ? values : [text.value, ...values];
+}
+
 export interface Choices {
   readonly picks: Picks;
   /** What the person has typed, by the id of its part. If that is not JSON, the part has no pick. */

@@ -1,12 +1,12 @@
 /** The drafts of the conflicts that a person has begun to resolve. */
-import { draftStore } from "../../data/draft-store.js";
-import type { Draft } from "./draft.js";
+import { DraftStore } from "../../data/draft-store.js";
+import { typedIn, type Draft } from "./draft.js";
 
-const store = draftStore<Draft>("kvorum-draft ");
+export const conflictDrafts = new DraftStore<Draft>("kvorum-draft ", (draft) => typedIn(draft).length > 0);
 
-export const drafts = store.all;
+export const drafts = conflictDrafts.all;
 
 /** An empty draft removes it. */
 export function setDraft(id: string, draft: Draft): void {
-  store.set(id, Object.values(draft).some((each) => each !== undefined) ? draft : undefined);
+  conflictDrafts.set(id, Object.values(draft).some((each) => each !== undefined) ? draft : undefined);
 }

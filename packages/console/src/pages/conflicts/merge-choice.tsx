@@ -14,7 +14,7 @@ import { useKeys } from "../../app/keys.js";
 import { Icon } from "../../parts/icon.js";
 import { count, names } from "../../parts/text.js";
 import { AlwaysNewest } from "./always-newest.js";
-import { based, choicesOf, takenOf, unseenBy, withChoice } from "./draft.js";
+import { based, choicesOf, takenOf, typedIn, unseenBy, withChoice } from "./draft.js";
 import { MergeTable } from "./merge-table.js";
 import { ResultEditor } from "./result-editor.js";
 import { SaveBar } from "./save-bar.js";
@@ -42,6 +42,7 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
   };
   useKeys([{ keys: "e", label: "edit", shown: true, run: edit }]);
 
+  const lapsed = typedIn({ parts: draft.parts }, typed);
   const left = parts.filter((part) => (isQuestion(part) || typed.has(part.id)) && !picks.has(part.id)).length;
   const missing = useMemo(() => {
     const { text } = draft;
@@ -79,6 +80,14 @@ export function MergeChoice({ view, ...props }: ChoiceProps & { readonly view: M
         choose={(part, made) => setDraft(withChoice(draft, part, made))}
         takeAll={({ dot }) => setDraft({ taken: based(dot, siblings) })}
       />
+      {lapsed.length > 0 && (
+        <p class="news lapsed" role="status">
+          <strong>You typed this for a row that has changed since, so it is not in the result:</strong>
+          {lapsed.map((text, at) => (
+            <code key={at}>{text}</code>
+          ))}
+        </p>
+      )}
       {showsEditor && <ResultEditor {...props} {...{ view, picks }} takesFocus={wantsEditor} />}
       <SaveBar {...props} {...{ missing, save }}>
         {!showsEditor && (

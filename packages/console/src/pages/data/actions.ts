@@ -1,11 +1,11 @@
 /** Reads and changes of keys and buckets, as requests. A change of a key can be taken back while nothing follows it. */
 import type { IndexView } from "@kvorum/core";
 import type { WrittenValue } from "@kvorum/core/checks";
-import { pausingUndo, tellDecided } from "../../app/undo.js";
-import { ask, get, keyPath, path, send, userName, type Ask } from "../../data/api.js";
-import { conflictPath, decide, post, type Resolved } from "../../data/decisions.js";
+import { pausingUndo, tell, tellDecided } from "../../app/undo.js";
+import { ApiError, ask, get, keyPath, path, send, userName, type Ask } from "../../data/api.js";
+import { conflictPath, decide, post, valuesNow, type Resolved } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
-import { isJsonType } from "../../parts/readable.js";
+import { isJson, isJsonType } from "../../parts/readable.js";
 import { writeRegister } from "./register-writes.js";
 import type {
   BucketChange,
@@ -126,10 +126,26 @@ export function writeKey(shown: StoredKey, value: WrittenValue): Promise<StoredK
     if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
       return asWritten(shown, value, { context: null, version: await writeRegister(shown, value) });
     const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
-    const resolved = await decide(shown, value, how, shown.reading?.isDocument && isJsonType(value.contentType));
+    if (shown.siblings.length > 0) await valuesNow(shown);
+    const isDocument = await isDocumentEdit(shown, value);
+    const resolved = await decide(shown, value, how, isDocument);
     tellOf(shown, "Saved", resolved);
-    return asWritten(shown, value, { context: resolved.context });
+    const reading = { contentType: value.contentType, isDocument, questions: resolved.questions ?? 0 };
+    return { ...asWritten(shown, value, { context: resolved.context }), reading };
   });
+}
+
+/** Whether a value is saved as the edit of a document, which the node applies once however often it is sent. */
+export async function isDocumentEdit(shown: StoredKey, { contentType }: WrittenValue): Promise<boolean> {
+  if (!isJsonType(contentType)) return false;
+  if (shown.reading !== undefined) return shown.reading.isDocument;
+  const [only, second] = shown.siblings;
+  if (shown.state === undefined || only === undefined || second !== undefined) return false;
+  return isJsonType(only.contentType) && isJson(only.value) && !(await keepsLastWrite(shown));
+}
+
+async function keepsLastWrite({ bucket }: KeyName): Promise<boolean> {
+  return (await readConfig(bucket)).conflicts === "lww";
 }
 
 function asWritten(
@@ -142,10 +158,19 @@ function asWritten(
   return { bucket, key, sort, context, version, siblings: [only] };
 }
 
+/** @throws ApiError with the status 412 if the key has a value that was not shown, which applications still read */
 export function deleteKey(shown: StoredKey): Promise<void> {
+  const overtaken = (code: "changed" | "raced"): ApiError =>
+    new ApiError({ code, status: 412, detail: "the key has a newer value" });
   return pausingUndo(async () => {
-    if (shown.version !== undefined) await writeRegister(shown, undefined);
-    else tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
+    if (shown.version !== undefined) return void (await writeRegister(shown, undefined));
+    const isNew = ({ dot }: Pick<Version, "dot">): boolean => !shown.siblings.some((each) => each.dot === dot);
+    // Where the last write wins, the delete also removes a newer value, and its undo restores that.
+    if ((await valuesNow(shown)).some(isNew) && !(await keepsLastWrite(shown))) throw overtaken("changed");
+    const resolved = await decide(shown, { delete: true }, "deleted the key");
+    if (resolved.newer === 0) return tellOf(shown, "Deleted", resolved);
+    tell({ done: `Applications still read ${titleOf(shown)}: it was written at the moment of your delete.` });
+    throw overtaken("raced");
   });
 }
 

@@ -1,12 +1,13 @@
 /** One key: its value to view and change, when it expires, and what each replica holds. */
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { notice } from "../../app/undo.js";
-import { withEffect } from "../../data/api.js";
+import { hasCode, withEffect } from "../../data/api.js";
 import { idOf, type KeyName } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { KeyTitle } from "../../parts/key-name.js";
 import { Loaded, Trouble } from "../../parts/states.js";
 import { clockTime } from "../../parts/time.js";
+import { OtherDrafts } from "../conflicts/other-drafts.js";
 import { deleteKey, readMerged } from "./actions.js";
 import { Overwritten } from "./overwritten.js";
 import { isOvertaken } from "./register-writes.js";
@@ -14,7 +15,7 @@ import { Replicas } from "./replicas.js";
 import { SeveralVersions, versionRead } from "./several-versions.js";
 import { TracedRead } from "./traced-read.js";
 import type { StoredKey } from "./types.js";
-import { valueDrafts, type Changes, type ValueDraft } from "./value-draft.js";
+import { valueDrafts, type ValueDraft } from "./value-draft.js";
 import { ValueEditor, type EditorProps } from "./value-editor.js";
 
 const EVERY_MS = 5_000;
@@ -32,93 +33,100 @@ export function KeyView({ name }: { readonly name: KeyName }) {
   });
   bytes.current = stored.value?.reading ? stored.value.siblings.reduce((sum, { value }) => sum + value.length, 0) : 0;
   const [error, setError] = useState<Error>();
+  /** Counts the deletes and restores. */
+  const [ended, setEnded] = useState(0);
   const [isDeleting, setDeleting] = useState(false);
-  // What was shown first stays while the person changes it, also if another client writes the key.
-  const [held, setHeld] = useState<StoredKey>();
-  const draft = valueDrafts.all.value.get(idOf(name));
-  const shown = draft?.shown ?? held ?? stored.value;
-  const [isSaved, setSaved] = useState(false);
-  /** Counts the changes that have ended. The editor starts afresh after each. */
-  const [round, setRound] = useState(0);
-  const edit = (of: ValueDraft, changes: Changes): void => {
-    const { shown: _, ...entered } = { ...of, ...changes };
-    const isChanged = Object.values(entered).some((each) => each !== undefined);
-    valueDrafts.set(idOf(name), isChanged ? { ...of, ...changes } : undefined);
-    setHeld(of.shown);
-    setSaved(false);
-  };
-  // If the read fails, the page's own read says why.
-  const look = (written?: StoredKey): Promise<void> =>
-    readMerged(name).then(stored.replace, () => written && stored.replace(written));
-  const changed = async (written?: StoredKey): Promise<void> => {
-    // The next change must begin with the result of this one.
-    await look(written);
-    valueDrafts.set(idOf(name), undefined);
-    setHeld(undefined);
-    setSaved(written !== undefined);
-    setRound((before) => before + 1);
-    setError(undefined);
+  const id = idOf(name);
+  const draft = valueDrafts.all.value.get(id);
+  const shown = draft?.shown ?? stored.value;
+  const article = useRef<HTMLElement>(null);
+  // A delete or a restore removes the button that has the focus.
+  useLayoutEffect(() => {
+    if (ended > 0 && document.activeElement === document.body) article.current?.focus({ preventScroll: true });
+  }, [ended]);
+  const show = (read: StoredKey): void => {
+    stored.replace(read);
+    // This also ends a read that began before the change.
     stored.again();
   };
-  const remove = async (key: StoredKey): Promise<void> => {
+  // If the read fails, the page's own read says why.
+  const look = (): Promise<void> => readMerged(name).then(show, stored.again);
+  const changed = async (): Promise<void> => {
+    await look();
+    setEnded((before) => before + 1);
+  };
+  /** `read`: gives the versions to delete. A draft stays, and the editor asks what to do with it. */
+  const remove = async (read: () => StoredKey | Promise<StoredKey>): Promise<void> => {
+    if (isDeleting) return;
     setError(undefined);
     setDeleting(true);
     try {
-      await deleteKey(key);
-      await changed();
+      await deleteKey(await read());
     } catch (failure) {
-      if (!isOvertaken(failure)) return setError(withEffect(failure));
-      setError(new Error("nothing was deleted: the key has changed since it was shown"));
-      await look();
-    } finally {
-      setDeleting(false);
+      if (!hasCode(failure, "not-found")) setError(failure as Error);
     }
+    await changed();
+    setDeleting(false);
   };
   return (
-    <article class="key">
+    <article class="key" ref={article} tabIndex={-1}>
       <header class="head">
         <KeyTitle of={name} />
-        {shown !== undefined && shown.siblings.length > 0 && (
+        {shown !== undefined && stored.value !== undefined && stored.value.siblings.length > 0 && (
           <div class="acts">
-            <button type="button" class="btn" disabled={isDeleting} onClick={() => void remove(shown)}>
+            <button
+              type="button"
+              class="btn"
+              aria-disabled={isDeleting}
+              onClick={({ detail }) => void (detail < 2 && remove(() => shown))}
+            >
               Delete
             </button>
           </div>
         )}
       </header>
-      {error !== undefined && <Trouble error={error} />}
+      {error !== undefined && !isOvertaken(error) && <Trouble error={withEffect(error)} />}
+      {isOvertaken(error) && stored.value?.siblings.length !== 0 && (
+        <p class="news" role="alert">
+          <span>
+            <strong>{hasCode(error, "raced") ? "The key still has a value." : "Nothing was deleted."}</strong> The key
+            was written after it was shown.
+          </span>
+          <button
+            type="button"
+            class="link"
+            onClick={({ detail }) => void (detail < 2 && remove(() => readMerged(name)))}
+          >
+            Delete the newer value too
+          </button>
+        </p>
+      )}
       <Loaded of={stored} what="the value">
-        {(newest) => {
-          const edited = draft ?? { shown: held ?? newest };
-          return (
-            <Value
-              key={round}
-              draft={edited}
-              newest={newest}
-              isSaved={isSaved}
-              edit={(changes) => edit(edited, changes)}
-              look={look}
-              changed={changed}
-            />
-          );
-        }}
+        {(newest) => <Value draft={draft} newest={newest} look={look} show={show} ended={() => setError(undefined)} />}
       </Loaded>
-      {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
+      {stored.value !== undefined && <Overwritten shown={stored.value} changed={changed} />}
       <Replicas name={name} of={stored} />
       <TracedRead name={name} />
     </article>
   );
 }
 
-function Value(props: EditorProps) {
-  const { version, siblings, sort } = props.draft.shown;
-  const only = versionRead(props.draft.shown);
+function Value({ draft, ...props }: Omit<EditorProps, "draft" | "hold"> & { readonly draft: ValueDraft | undefined }) {
+  // A chosen file is no part of a draft, but it too replaces only the read that was shown when it was chosen.
+  const [held, hold] = useState<StoredKey>();
+  const edited = draft ?? { shown: held ?? props.newest };
+  const { version, siblings, sort } = edited.shown;
+  const only = versionRead(edited.shown);
   const several = siblings.length > 1 && props.newest.siblings.length > 1 && (
     <SeveralVersions of={props.newest} ruled={props.look} />
   );
-  if (several && only === undefined) return several;
-  // A merge can change while its newest version stays.
-  const edition = siblings.length > 1 ? `${only?.dot} ${only?.value}` : only?.dot;
+  if (several && only === undefined && draft === undefined)
+    return (
+      <>
+        {several}
+        <OtherDrafts store={valueDrafts} id={idOf(props.newest)} />
+      </>
+    );
   return (
     <>
       {several}
@@ -132,7 +140,7 @@ function Value(props: EditorProps) {
           </span>
         )}
       </p>
-      <ValueEditor {...props} key={version ?? edition ?? ""} />
+      <ValueEditor {...props} draft={edited} hold={hold} />
     </>
   );
 }

@@ -4,6 +4,15 @@ import { go, linkTo } from "../../app/router.js";
 import { typed } from "../../parts/dialog.js";
 import { FormDialog, refuse } from "../../parts/form-dialog.js";
 
+let isAskedFor = false;
+
+/** Whether the editor that opens now is the one that the dialog has led to. It answers yes only once. */
+export function isNewKey(): boolean {
+  const answer = isAskedFor;
+  isAskedFor = false;
+  return answer;
+}
+
 interface Props {
   readonly bucket: string;
   readonly isOrdered: boolean;
@@ -17,6 +26,7 @@ export function NewKey({ bucket, isOrdered, of, close }: Props) {
     const key = of ?? typed(form, "key");
     const sort = isOrdered ? typed(form, "sort") : undefined;
     refuse(keyProblem(key, isOrdered) ?? sortProblem(sort ?? ""));
+    isAskedFor = true;
     go(linkTo("data", { bucket, key, sort }));
   };
   const title = `New ${isOrdered ? "item" : "key"} in ${bucket}${of === undefined ? "" : `/${of}`}`;

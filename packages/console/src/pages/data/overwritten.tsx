@@ -74,7 +74,8 @@ export function Overwritten({ shown, changed }: { readonly shown: StoredKey; rea
               type="button"
               class="btn"
               aria-label={`Restore the value of ${clockTime(version.timestamp)}${version.discarded?.path ? ` at ${version.discarded.path}` : ""}`}
-              onClick={() => void restore(version)}
+              // The second click of a double click would restore the value that has moved under the pointer.
+              onClick={({ detail }) => void (detail < 2 && restore(version))}
             >
               Restore
             </button>

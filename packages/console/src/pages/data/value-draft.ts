@@ -1,6 +1,7 @@
 /** What a person has entered for a key and has not saved yet, and the value that a save of it writes. */
 import { guessedTextType, syntaxErrorSuffix, writeBack, type WrittenValue } from "@kvorum/core/checks";
-import { draftStore } from "../../data/draft-store.js";
+import { DraftStore } from "../../data/draft-store.js";
+import { idOf } from "../../data/names.js";
 import { base64Of, isImage } from "../../parts/content.js";
 import { asStored, isJson, isJsonType, readable } from "../../parts/readable.js";
 import { EDITED_CHARS_MAX } from "./actions.js";
@@ -26,9 +27,25 @@ export type Changes = { readonly [Field in keyof Entries]?: string | undefined }
 export interface ValueDraft extends Changes {
   /** The read that was edited. A save must name it even days later, or it would undo what was written since (I1759). */
   readonly shown: StoredKey;
+  /** A save that has not been answered, and so may be stored or not. */
+  readonly sent?: Sent | undefined;
 }
 
-export const valueDrafts = draftStore<ValueDraft>("kvorum-edit ");
+export interface Sent {
+  readonly onto: StoredKey;
+  readonly value: WrittenValue;
+}
+
+export const valueDrafts = new DraftStore<ValueDraft>("kvorum-edit ");
+
+/** A draft without changes is removed. */
+export function setValueDraft(draft: ValueDraft): void {
+  valueDrafts.set(idOf(draft.shown), hasChanges(draft) ? draft : undefined);
+}
+
+export function hasChanges({ text, type, expires, sent }: ValueDraft): boolean {
+  return (text ?? type ?? expires ?? sent) !== undefined;
+}
 
 /** A file that replaces the value. A browser lets no page keep it, so it is no part of a draft. */
 export interface Upload {

@@ -2,36 +2,43 @@
 import { useRef, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { hasCode, withEffect, type ApiError, type Problem } from "../../data/api.js";
+import { idOf } from "../../data/names.js";
 import { useResource } from "../../data/resource.js";
 import { Content } from "../../parts/content.js";
 import { Trouble } from "../../parts/states.js";
 import { bytes } from "../../parts/text.js";
 import { clockTime, duration } from "../../parts/time.js";
-import { readConfig, writeKey } from "./actions.js";
+import { OtherDrafts } from "../conflicts/other-drafts.js";
+import { readConfig, readMerged } from "./actions.js";
+import { isNewKey } from "./new-key.js";
 import { isOvertaken } from "./register-writes.js";
 import { Issues } from "./schema.js";
 import { versionRead } from "./several-versions.js";
 import type { BucketConfig, StoredKey } from "./types.js";
-import { entriesOf, isEditedAsText, uploadOf, valueOf } from "./value-draft.js";
+import { entriesOf, hasChanges, isEditedAsText, setValueDraft, uploadOf, valueDrafts } from "./value-draft.js";
 import type { Changes, Upload, ValueDraft } from "./value-draft.js";
+import { ValueField } from "./value-field.js";
+import { News } from "./value-news.js";
+import { endDraft, hasValue, saveDraft } from "./value-save.js";
 
 export interface EditorProps {
   /** What the person sees, and their changes of it. */
   readonly draft: ValueDraft;
   /** As the node has it now. */
   readonly newest: StoredKey;
-  /** The person has saved, and has changed nothing since. */
-  readonly isSaved: boolean;
-  /** Records a change. From then on the draft keeps its `shown`. */
-  readonly edit: (changes: Changes) => void;
   /** Reads `newest` again. */
   readonly look: () => Promise<void>;
-  /** Drops the draft, and shows the key as it is now. `written`: what a save has left, in case the key can't be read. */
-  readonly changed: (written?: StoredKey) => Promise<void>;
+  /** Makes this read `newest`. */
+  readonly show: (read: StoredKey) => void;
+  /** Keeps showing this read even without a draft. Undefined follows `newest` again. */
+  readonly hold: (read: StoredKey | undefined) => void;
+  /** The draft was saved or dropped. */
+  readonly ended: () => void;
 }
 
-export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: EditorProps) {
-  const { shown, ...entered } = draft;
+/** It stays on the page through saves and other clients' writes, so that the focus and the typing go on. */
+export function ValueEditor({ draft, newest, look, show, hold, ended }: EditorProps) {
+  const { shown, sent } = draft;
   const version = versionRead(shown);
   const [upload, setUpload] = useState<Upload>();
   const fileField = useRef<HTMLInputElement>(null);
@@ -39,26 +46,56 @@ export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: Edi
   const [error, setError] = useState<Error>();
   const [issues, setIssues] = useState<Problem["issues"]>();
   /** Why the node takes no save that is based on `shown`. */
-  const [refusal, setRefusal] = useState<"used" | "overtaken">();
+  const [refused, setRefused] = useState<{ readonly of: StoredKey; readonly why: "used" | "overtaken" }>();
+  const refusal = refused?.of === shown ? refused.why : undefined;
+  /** The versions that the last save has left. */
+  const [savedDots, setSavedDots] = useState<string>();
   const [isSaving, setSaving] = useState(false);
   const { bucket } = shown;
   const config = useResource((signal) => readConfig(bucket, signal), [bucket]).value;
-  const hasNews = !isSaving && dotsOf(newest) !== dotsOf(shown);
-  const isBlocked = refusal !== undefined || (hasNews && config?.consistency === "consistent");
+  const isChanged = hasChanges(draft) || upload !== undefined;
+  const isSaved = !isChanged && savedDots === dotsOf(newest);
+  // The result of a save has no dot of the node, so only its value tells whether the key has changed since.
+  const isOwnSave = version?.dot === shown.context && hasValue(newest, version);
+  const hasNews = !isSaving && sent === undefined && dotsOf(newest) !== dotsOf(shown) && !isOwnSave;
+  const isGone = !isSaving && shown.siblings.length > 0 && newest.siblings.length === 0;
+  const isBlocked = refusal !== undefined || isGone || (hasNews && config?.consistency === "consistent");
+  const form = useRef<HTMLFormElement>(null);
 
-  /** `replaced`: the state of the key that the person has seen and wants to replace. */
-  const save = async (replaced: StoredKey): Promise<void> => {
-    if (isSaving || isSaved) return;
-    edit({});
-    setSaving(true);
+  const edit = (changes: Changes): void =>
+    setValueDraft({ ...(valueDrafts.all.peek().get(idOf(shown)) ?? draft), ...changes });
+  const clearFile = (): void => {
+    if (fileField.current !== null) fileField.current.value = "";
+    setUpload(undefined);
+    hold(undefined);
+  };
+  const clearMessages = (): void => {
     setError(undefined);
     setIssues(undefined);
+    setRefused(undefined);
+  };
+  /** For a button that is about to leave the page. */
+  const focusField = (): void => form.current?.querySelector<HTMLElement>("textarea, .fields-row input")?.focus();
+  /** `replaced`: a later state of the key, which the person has seen and wants to replace. */
+  const save = async (replaced?: StoredKey): Promise<void> => {
+    if (isSaving || isSaved) return;
+    setSaving(true);
+    clearMessages();
     try {
-      await changed(await writeKey(replaced, await valueOf(draft, upload, replaced)));
+      const written = await saveDraft(draft, upload, replaced);
+      // If the read fails, the page's own read says why.
+      const now = await readMerged(shown).catch(() => written);
+      endDraft(draft, written, now);
+      show(now);
+      setSavedDots(dotsOf(now));
+      clearFile();
+      ended();
     } catch (failure) {
       if (isOvertaken(failure) || hasCode(failure, "not-found")) {
         await look();
-        setRefusal(hasCode(failure, "context-used") ? "used" : "overtaken");
+        // Even without a change, the question is about the value that the person wanted to save.
+        hold(shown);
+        setRefused({ of: shown, why: hasCode(failure, "context-used") ? "used" : "overtaken" });
       } else if (hasCode(failure, "bad-value")) {
         setIssues((failure as ApiError).problem.issues);
         setError(new Error("Nothing was changed: the bucket does not allow this value"));
@@ -67,14 +104,24 @@ export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: Edi
     setSaving(false);
   };
   const choose = async (file: File | undefined): Promise<void> => {
-    if (file === undefined && fileField.current !== null) fileField.current.value = "";
     edit({ type: undefined });
-    setUpload(file && (await uploadOf(file)));
+    if (file === undefined) return clearFile();
+    hold(shown);
+    setUpload(await uploadOf(file));
   };
-  const form = useRef<HTMLFormElement>(null);
+  const dropChange = ({ detail }: MouseEvent): void => {
+    // The first click of a double click was meant for a button that has stood here.
+    if (detail > 1) return;
+    setValueDraft({ shown });
+    clearFile();
+    clearMessages();
+    ended();
+    focusField();
+    void look();
+  };
   useKeys([{ keys: "Ctrl+Enter", label: "save", always: true, run: () => form.current?.requestSubmit() }]);
   const drop = (
-    <button type="button" class="link" onClick={() => void changed()}>
+    <button type="button" class="link" onClick={dropChange}>
       Drop my change
     </button>
   );
@@ -84,7 +131,7 @@ export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: Edi
       ref={form}
       onSubmit={(event) => {
         event.preventDefault();
-        if (!isBlocked) void save(shown);
+        if (!isBlocked) void save();
       }}
     >
       {version !== undefined && <Content of={version} name={shown.key} hidesText={isEditedAsText(version)} />}
@@ -99,15 +146,11 @@ export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: Edi
         </p>
       )}
       {upload === undefined && isEditedAsText(version) && (
-        <textarea
-          aria-label="Value"
-          aria-invalid={issues !== undefined}
-          aria-describedby={issues && "value-issues"}
-          spellcheck={false}
-          rows={Math.max(4, Math.min(24, text.split("\n").length + 1))}
-          value={text}
-          readOnly={isSaving}
-          onInput={(event) => edit({ text: event.currentTarget.value })}
+        <ValueField
+          text={text}
+          issuesId={issues && "value-issues"}
+          takesFocus={isNewKey}
+          edit={(typed) => edit({ text: typed })}
         />
       )}
       {issues && <Issues id="value-issues" issues={issues} />}
@@ -115,46 +158,60 @@ export function ValueEditor({ draft, newest, isSaved, edit, look, changed }: Edi
         <Overtaken
           newest={newest}
           wasUsed={refusal === "used"}
-          isSaving={isSaving}
-          replace={() => void save(newest)}
-          drop={() => void changed()}
+          replace={() => {
+            focusField();
+            void save(newest);
+          }}
+          drop={dropChange}
         />
       )}
       {hasNews && !isBlocked && (
         <p class="news" role="status">
-          <News isGone={newest.siblings.length === 0} keepsLastWrite={config?.conflicts === "lww"} />
+          <News {...{ shown, newest, text, config }} />
           {drop}
+        </p>
+      )}
+      {sent !== undefined && !isSaving && !isBlocked && (
+        <p class="news" role="status">
+          <strong>Your last save got no answer.</strong> Save again to be sure. If it has arrived, it is not repeated.
         </p>
       )}
       <div class="fields-row">
         <label>
           Type
-          <input value={type} readOnly={isSaving} onInput={(event) => edit({ type: event.currentTarget.value })} />
+          <input value={type} onInput={(event) => edit({ type: event.currentTarget.value })} />
         </label>
         <label>
           Expires
           <input
             type="datetime-local"
             value={expires}
-            readOnly={isSaving}
             onInput={(event) => edit({ expires: event.currentTarget.value })}
           />
         </label>
         <label>
           From a file
-          <input type="file" ref={fileField} onChange={(event) => void choose(event.currentTarget.files?.[0])} />
+          <input
+            type="file"
+            disabled={isSaving}
+            ref={fileField}
+            onChange={(event) => void choose(event.currentTarget.files?.[0])}
+          />
         </label>
       </div>
       <div class="save">
         {error !== undefined && <Trouble error={error} />}
-        <button type="submit" class="btn main" disabled={isSaving || isSaved || isBlocked}>
+        <button type="submit" class="btn main" aria-disabled={isSaving || isSaved || isBlocked}>
           {isSaving ? "Saving" : isSaved ? "Saved" : "Save"} <kbd>Ctrl ↵</kbd>
         </button>
         {!isSaved && !isBlocked && <small>{effectOfSave(shown, config)}</small>}
-        {!hasNews && !isBlocked && Object.values(entered).some((each) => each !== undefined) && (
-          <small class="draft">Not saved yet. This browser keeps your draft. {drop}</small>
+        {!hasNews && !isBlocked && !isSaving && hasChanges(draft) && (
+          <small class="draft">
+            {sent === undefined && "Not saved yet. "}This browser keeps your draft. {drop}
+          </small>
         )}
       </div>
+      {!isSaving && <OtherDrafts store={valueDrafts} id={idOf(shown)} />}
     </form>
   );
 }
@@ -171,27 +228,16 @@ function effectOfSave({ siblings, reading }: StoredKey, config: BucketConfig | u
     : "Replaces the value that is shown, and nothing newer.";
 }
 
-function News({ isGone, keepsLastWrite }: { readonly isGone: boolean; readonly keepsLastWrite: boolean }) {
-  const kept = isGone ? "Your change is still here." : "If you save, both changes are kept.";
-  return (
-    <span>
-      <strong>This key was {isGone ? "deleted, or has expired," : "changed"} after you began to edit it.</strong>{" "}
-      {keepsLastWrite ? "This bucket keeps only the last write: if you save, yours replaces the newer one." : kept}
-    </span>
-  );
-}
-
 interface OvertakenProps {
   readonly newest: StoredKey;
   /** The other write is an earlier save of the same draft. */
   readonly wasUsed: boolean;
-  readonly isSaving: boolean;
   readonly replace: () => void;
-  readonly drop: () => void;
+  readonly drop: (event: MouseEvent) => void;
 }
 
 /** The change can't be merged with what has happened since its read. The person sees the key's value, and chooses. */
-function Overtaken({ newest, wasUsed, isSaving, replace, drop }: OvertakenProps) {
+function Overtaken({ newest, wasUsed, replace, drop }: OvertakenProps) {
   const winner = versionRead(newest) ?? newest.siblings.at(-1);
   const who = winner?.origin.writer ?? "an unnamed client";
   return (
@@ -200,7 +246,7 @@ function Overtaken({ newest, wasUsed, isSaving, replace, drop }: OvertakenProps)
         <strong>Your change is not saved.</strong>{" "}
         {wasUsed && "An earlier save of this form has arrived, perhaps from another tab. "}
         {winner === undefined
-          ? "The key was deleted meanwhile, or has expired."
+          ? "The key was deleted meanwhile, or has expired. Saving brings back all that you see here, even after a purge."
           : `This was saved meanwhile by ${who}, ${clockTime(winner.timestamp)}:`}
       </p>
       {winner !== undefined && <Content of={winner} name={newest.key} key={dotsOf(newest)} />}
@@ -208,7 +254,7 @@ function Overtaken({ newest, wasUsed, isSaving, replace, drop }: OvertakenProps)
         <p>It expires {clockTime(winner.expires)}. So will yours, unless you change the date.</p>
       )}
       <div class="save">
-        <button type="button" class="btn" disabled={isSaving} onClick={replace}>
+        <button type="button" class="btn" onClick={replace}>
           {winner === undefined ? "Save mine anyway" : "Replace it with mine"}
         </button>
         <button type="button" class="btn" onClick={drop}>
