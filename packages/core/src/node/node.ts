@@ -438,10 +438,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   cluster(): api.ClusterView {
-    const { environment, membership, slowMembers, hints, rebalancing, reaper } = this.#parts;
+    const { environment, membership, placements, slowMembers, hints, rebalancing, reaper } = this.#parts;
     const transfers = rebalancing.transfers.views();
     const awaited = rebalancing.waitingFor();
-    return clusterView({ environment, membership, slowMembers, hints, transfers, awaited, tombstones: reaper.view() });
+    const tombstones = reaper.view();
+    return clusterView({ environment, membership, placements, slowMembers, hints, transfers, awaited, tombstones });
   }
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>, mayList: MayList = () => true): void {

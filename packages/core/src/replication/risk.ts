@@ -152,6 +152,8 @@ export interface RiskView {
   readonly membersSlow?: readonly string[] | undefined;
   /** Members that are close to their memory limit, if there are any. The HTTP API adds them. */
   readonly membersShortOfMemory?: readonly string[] | undefined;
+  /** Subscriptions whose changes are not being handled, as `bucket/name`, if there are any. The HTTP API adds them. */
+  readonly subscriptionsStuck?: readonly string[] | undefined;
   /** The links to other sites that lag or have stopped. Absent if there is no such link. */
   readonly linksAtRisk?: readonly string[] | undefined;
   /**

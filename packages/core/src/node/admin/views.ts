@@ -15,6 +15,7 @@ import type {
   TombstonesView,
   TransferView,
 } from "../api/api.js";
+import type { RebalancingView } from "../api/cluster-views.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { Hints } from "../handoff/hints.js";
@@ -26,6 +27,7 @@ import type { SlowMembers } from "../membership/slow-members.js";
 export interface ClusterViewOptions {
   readonly environment: Environment;
   readonly membership: Membership;
+  readonly placements: Placements;
   readonly slowMembers: Pick<SlowMembers, "isSlow">;
   readonly hints: Hints;
   readonly transfers: readonly TransferView[];
@@ -40,12 +42,15 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
   const { count, bytes, oldestSinceMs } = hints.queue;
   const waiting = waitingText(awaited, membership.memberTable.members());
   const unmet = unmetWeights(membership.memberTable.ring);
+  const settled = membership.settled();
+  const rebalancing = settled ? undefined : rebalancingView(options.placements);
   return {
     cluster: clusterIdText(identity.clusterId),
     node: self,
     partitions,
     replicas,
-    settled: membership.settled(),
+    settled,
+    ...(rebalancing !== undefined && { rebalancing }),
     ...(waiting !== undefined && { waitingFor: awaited.map(({ name }) => name), waiting }),
     isolated: membership.isIsolated,
     underReplicated: membership.memberTable.members().length < replicas,
@@ -55,6 +60,33 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
     hints: { count, bytes, oldest: oldestSinceMs ?? null },
     tombstones,
   };
+}
+
+/**
+ * Compares each partition's owners with those that the ring gives it. Every member knows both, whereas it knows only
+ * its own transfers. A new owner has received a partition once reads ask it.
+ */
+function rebalancingView(placements: Placements): RebalancingView | undefined {
+  const { ring } = placements;
+  const members = new Map<string, { name: string; toReceive: number; toHandOver: number; target: number }>();
+  const memberOf = (name: string) => {
+    const member = members.get(name) ?? { name, toReceive: 0, toHandOver: 0, target: 0 };
+    members.set(name, member);
+    return member;
+  };
+  let partitions = 0;
+  for (let partition = 0; partition < ring.partitions; partition++) {
+    const target = ring.owners(partition);
+    const { reads, all } = placements.of(partition);
+    const receivers = target.filter((name) => !reads.includes(name));
+    const givers = all.filter((name) => !target.includes(name));
+    for (const name of target) memberOf(name).target++;
+    for (const name of receivers) memberOf(name).toReceive++;
+    for (const name of givers) memberOf(name).toHandOver++;
+    if (receivers.length + givers.length > 0) partitions++;
+  }
+  const busy = [...members.values()].filter(({ toReceive, toHandOver }) => toReceive + toHandOver > 0);
+  return partitions === 0 ? undefined : { partitions, members: busy.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
 function memberView(

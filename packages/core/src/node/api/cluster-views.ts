@@ -65,6 +65,19 @@ export interface TransferView {
   readonly total: number;
 }
 
+/** What is left of a join, a leave or another change of the ring, in partitions. */
+export interface RebalancingView {
+  /** How many partitions do not have their final owners yet. */
+  readonly partitions: number;
+  /** The members that still have to receive partitions, or to hand some over. `target` is how many each will own. */
+  readonly members: readonly {
+    readonly name: string;
+    readonly toReceive: number;
+    readonly toHandOver: number;
+    readonly target: number;
+  }[];
+}
+
 export interface ClusterView {
   /** The cluster's ID, as 16 hex digits. */
   readonly cluster: string;
@@ -72,6 +85,8 @@ export interface ClusterView {
   readonly partitions: number;
   readonly replicas: number;
   readonly settled: boolean;
+  /** Absent while no partition has to move. */
+  readonly rebalancing?: RebalancingView | undefined;
   /**
    * The names of the members that are down and thereby hold up a change of the ring. `waiting` then has advice for the
    * operator. Both are absent if no change is held up.

@@ -14,7 +14,7 @@ export function addRiskCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "risk", "report any data that is currently at risk of being lost")
     .option(
       "--check",
-      "exit with 1 if anything is at risk, for use in scripts and schedulers; conflicts and slow nodes do not count",
+      "exit with 1 if anything is at risk, for use in scripts and schedulers; conflicts, slow nodes and subscriptions do not count",
     )
     .option("--ignore-links", "do not let links fail --check; use this for restarts while another site is offline")
     .action((options: RiskOptions) =>
@@ -22,7 +22,7 @@ export function addRiskCommand(program: Command, cli: Cli): void {
         const risk = await api.risk();
         const passes = risk.ok || (options.ignoreLinks === true && risk.okWithoutLinks === true);
         const exit = options.check === true && !passes ? exitCodes.failed : exitCodes.done;
-        const isFine = risk.ok && risk.membersSlow === undefined && risk.membersShortOfMemory === undefined;
+        const isFine = risk.ok && !(risk.membersSlow ?? risk.membersShortOfMemory ?? risk.subscriptionsStuck);
         const colour = isFine ? cli.colours.green : cli.colours.yellow;
         const verdict =
           risk.ok || risk.verdict === undefined ? [] : [`${risk.verdict.summary}. ${risk.verdict.advice}`.trim()];

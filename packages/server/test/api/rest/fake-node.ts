@@ -89,6 +89,7 @@ type ConflictList = Parameters<NodeApi["listConflicts"]>[0];
 /** Each request is recorded in one of the lists. The answers are fields that a test sets before. */
 export class FakeNode implements NodeApi {
   readonly links = { list: () => [], nowMs: () => 0 };
+  readonly subscriptions = { own: () => [] };
   readonly gets: { readonly command: GetCommand; readonly timeoutMs: number }[] = [];
   readonly puts: { readonly command: PutCommand; readonly timeoutMs: number }[] = [];
   readonly operations: { readonly idempotencyKey: string; readonly attempt: number | undefined }[] = [];

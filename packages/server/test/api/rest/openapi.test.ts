@@ -135,10 +135,10 @@ test("parameters and bodies have forms that generated clients can send", () => {
 test("described parameters are accepted, and others are refused", async () => {
   for (const { method, path, it } of operationsOf()) {
     const at = path.replace("{bucket}", "b").replace("{key}", "k").replace("{name}", "n1").replace("{index}", "i");
-    // Some documents cannot be empty: resolving a conflict needs a context, restoring a value its dot, previews their keys, and a transaction its operations.
+    // Some documents cannot be empty: resolving a conflict needs a context, restoring a value its dot, previews their keys, a trial its schema, and a transaction its operations.
     const isBare =
       it.requestBody === undefined ||
-      !(it.tags.includes("conflicts") || /\/(restore|previews|transactions|batch)$/.test(path));
+      !(it.tags.includes("conflicts") || /\/(restore|previews|try-schema|transactions|batch)$/.test(path));
     // The fake node's buckets are not ordered, and it serves no ranges, indexes, queries, watchers or subscriptions.
     const isServed = (name: string): boolean =>
       !/\/(ranges|indexes|queries|watch|subscriptions)\b/.test(path) && !["sort", "values", "sizes"].includes(name);

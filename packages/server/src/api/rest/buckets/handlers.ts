@@ -84,7 +84,7 @@ export function patch(exchange: Exchange, target: Target): void {
   });
 }
 
-function settingsIn<S extends z.ZodType>(shape: S, body: Uint8Array): z.infer<S> {
+export function settingsIn<S extends z.ZodType>(shape: S, body: Uint8Array): z.infer<S> {
   // A schema may have as many properties as its size allows.
   const settings = readDocument(shape, body, EXAMPLE, { ...USUAL_EXTENT, members: USUAL_EXTENT.parts });
   return withSchemaDigits(settings, new TextDecoder().decode(body));

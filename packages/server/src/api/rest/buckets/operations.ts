@@ -4,6 +4,7 @@ import { json, jsonContent, oneOf, problems, read, write } from "../openapi/resp
 import * as lists from "../keys/list-handlers.js";
 import { noKeys, type HttpOperation } from "../operation.js";
 import * as handlers from "./handlers.js";
+import { trySchema } from "./schema-trial.js";
 
 const restore = {
   ...parameters.restore,
@@ -144,6 +145,19 @@ export const bucketOperations: readonly HttpOperation[] = [
     parameters: [parameters.bucketInPath, ...parameters.writer, parameters.timeout],
     requestBody: { required: true, content: jsonContent("EmptyOrder") },
     responses: { "200": json("Emptied", "The number of keys deleted"), ...problems(...write, "too-large") },
+  },
+  {
+    method: "POST",
+    path: "/v1/buckets/:bucket/try-schema",
+    needs: ["configure", "list", "read"],
+    metric: "list",
+    handle: trySchema,
+    operationId: "trySchema",
+    tags: ["buckets"],
+    summary: "Check a page of the stored values against a schema, without setting it; repeat with the returned cursor",
+    parameters: [parameters.bucketInPath, parameters.timeout],
+    requestBody: { required: true, content: jsonContent("SchemaTrial") },
+    responses: { "200": json("SchemaTried", "The keys that do not match"), ...problems(...read, "too-large") },
   },
   {
     method: "POST",

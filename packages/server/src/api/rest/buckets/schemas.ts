@@ -120,6 +120,21 @@ export const emptied = z.object({
   cursor,
 });
 
+export const schemaTrial = z.strictObject({ schema, cursor: cursor.optional() });
+export const schemaTried = z.object({
+  checked: count,
+  mismatches: z
+    .array(
+      z.object({
+        key: z.string(),
+        sort: z.string().optional(),
+        issues: z.array(z.object({ path: z.string(), message: z.string() })).meta({ description: "The first three" }),
+      }),
+    )
+    .meta({ description: "The keys of this page whose values the schema would refuse" }),
+  cursor,
+});
+
 export const bucketList = z.object({
   partial: z.literal(true).optional().meta({ description: "Too few members responded, so there may be more" }),
   buckets: z.array(

@@ -9,10 +9,12 @@ import {
   type JobsView,
   type RepairView,
   type RiskView,
+  type SubscriptionView,
 } from "@kvorum/core";
 import { asked } from "../../../base/node-failure.js";
 import { STATED_TOPIC, statedLines } from "../../../dynamodb/catalog/unprovided.js";
 import { MEMORY_TOPIC, memoryLines } from "../../../observability/memory-risk.js";
+import { withSubscriptions } from "../../../observability/subscription-risk.js";
 import type { Exchange } from "../exchange.js";
 import { work } from "../keys/key-work.js";
 import { checkedNames, keyNamesOf, timeoutOf } from "../parameters.js";
@@ -69,8 +71,13 @@ export function risk(exchange: Exchange, { query }: Target): void {
     asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
     tables && reportsOn(STATED_TOPIC),
     reportsOn(MEMORY_TOPIC),
+    // Without subscriptions, the members need not be asked.
+    node.subscriptions.own().length === 0
+      ? []
+      : asked<readonly SubscriptionView[]>((reply) => node.subscriptions.list(undefined, reply)),
   ]);
-  work(exchange, answers, ([view, stated, memory]) => {
+  work(exchange, answers, ([ofData, stated, memory, subscriptions]) => {
+    const view = withSubscriptions(ofData, subscriptions);
     const short = memoryLines(memory);
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
     // Two kinds of warnings are added to the report's `lines`: of members that are short of memory, and of DynamoDB

@@ -30,6 +30,15 @@ export const cluster = z.object({
   settled: z.boolean().meta({
     description: "All members that can be reached agree on the ring, and no phase or transfer is open",
   }),
+  rebalancing: z
+    .object({
+      partitions: count.meta({ description: "Partitions that do not have their final owners yet" }),
+      members: z.array(z.object({ name, toReceive: count, toHandOver: count, target: count })).meta({
+        description: "The members that have partitions to receive or to hand over, and how many each will own",
+      }),
+    })
+    .optional()
+    .meta({ description: "What is left of a join or a leave; left out while no partition has to move" }),
   waitingFor,
   waiting: z.string().optional().meta({ description: "The same for people, with what to do" }),
   links: z.array(linkStatus).optional().meta({ description: "Left out if the cluster has no links" }),
@@ -133,6 +142,10 @@ export const risk = z.object({
   }),
   membersSlow: z.array(name).optional().meta({
     description: "Members that respond much later than the others, if there are any. They do not make `ok` false",
+  }),
+  subscriptionsStuck: z.array(z.string()).optional().meta({
+    description:
+      "Subscriptions that have failing keys, are abandoned or have ended, as bucket/name. They do not make `ok` false",
   }),
   membersShortOfMemory: z.array(name).optional().meta({
     description: "Members that are close to their memory limit, if there are any. They do not make `ok` false",

@@ -13,6 +13,8 @@ import {
   emptyOrder,
   countPage,
   keyPage,
+  schemaTrial,
+  schemaTried,
 } from "../buckets/schemas.js";
 import {
   change,
@@ -121,6 +123,8 @@ export const documents = {
   Change: change,
   Cluster: cluster,
   Emptied: emptied,
+  SchemaTrial: schemaTrial,
+  SchemaTried: schemaTried,
   EmptyOrder: emptyOrder,
   EntryPage: entryPage,
   Envelope: envelope,
