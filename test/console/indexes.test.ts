@@ -65,13 +65,13 @@ test("a search takes values, bounds and a direction, stays in the address, and s
   await opened.picture("indexes-keys");
   await page.getByLabel("Search by").selectOption("byOwner");
   const owner = field(page, "/owner is");
-  for (const [typed, key] of [
-    ["7", "number"],
+  for (const [typed, ...keys] of [
+    ["7", "number", "digit"],
     ['"7"', "digit"],
     [MARKUP, MARKUP],
   ] as const) {
     await owner.fill(typed);
-    await listed(page).toEqual([key]);
+    await listed(page).toEqual(keys);
   }
   await owner.fill("[7]");
   await page
@@ -88,9 +88,10 @@ test("a search takes values, bounds and a direction, stays in the address, and s
   await field(page, "/created begins with").fill("");
   await field(page, "from").fill("2027-02");
   await listed(page).toEqual(["export"]);
+  await field(page, "before").fill("2027");
+  await page.getByText("No document matches").waitFor();
   await field(page, "before").fill("2028");
-  await page.getByRole("alert").getByText("start is a string, and end is a number").waitFor();
-  await field(page, "before").fill("2028-01");
+  await listed(page).toEqual(["export"]);
   await field(page, "from").fill("");
   await page.getByLabel("Descending").check();
   await page.reload();
@@ -168,7 +169,7 @@ test("the settings keep the indexes and warn of a rebuild, and a search waits fo
     await route.fulfill({ json });
   });
   await page.getByRole("button", { name: "Save settings" }).click();
-  await page.getByRole("row", { name: /^byTag .* 42 % built; no response from n2$/ }).waitFor();
+  await page.getByRole("row", { name: /^byTag .* 42 % built, about 3 documents left; no response from n2$/ }).waitFor();
   expect(await send("GET", "/v1/buckets/issues")).toMatchObject({ indexes, merge: { "/created": "newest" } });
   await page.getByText("The members are building this index").waitFor();
   await opened.picture("indexes-building");

@@ -2,7 +2,7 @@
 import { isStale } from "../../data/live.js";
 import type { LiveCluster, LiveMember } from "../../data/types.js";
 import { Icon, type Shape } from "../../parts/icon.js";
-import { bytes, figure, number } from "../../parts/text.js";
+import { bytes, count, figure, number } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 import type { MemberTraffic } from "../traffic/types.js";
 
@@ -21,6 +21,8 @@ export interface UsageDocument {
   readonly members: readonly Usage[];
 }
 
+type Move = NonNullable<LiveCluster["rebalancing"]>["members"][number];
+
 interface Props {
   readonly of: LiveCluster;
   readonly usage: UsageDocument | undefined;
@@ -31,7 +33,7 @@ const shapes: Readonly<Record<string, Shape>> = { down: "bad", suspect: "open", 
 /** A disk with less than this share free is marked. */
 const FREE_SHARE_MIN = 0.1;
 
-export function Members({ of: { members }, usage, traffic }: Props) {
+export function Members({ of: { members, rebalancing }, usage, traffic }: Props) {
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label="Table of members">
       <table class="grid members">
@@ -58,7 +60,13 @@ export function Members({ of: { members }, usage, traffic }: Props) {
             const isIts = ({ node }: { readonly node: string }): boolean =>
               node === member.name && member.status !== "down";
             return (
-              <Row key={member.name} member={member} usage={usage?.members.find(isIts)} traffic={traffic.find(isIts)} />
+              <Row
+                key={member.name}
+                member={member}
+                move={rebalancing?.members.find(({ name }) => name === member.name)}
+                usage={usage?.members.find(isIts)}
+                traffic={traffic.find(isIts)}
+              />
             );
           })}
         </tbody>
@@ -69,12 +77,13 @@ export function Members({ of: { members }, usage, traffic }: Props) {
 
 function Row(props: {
   readonly member: LiveMember;
+  readonly move: Move | undefined;
   readonly usage: Usage | undefined;
   readonly traffic: MemberTraffic | undefined;
 }) {
-  const { member, usage, traffic } = props;
+  const { member, move, usage, traffic } = props;
   const { name, status, slow = false, zone, weight, hints, version, http } = member;
-  const shape = shapes[status] ?? (slow ? "open" : undefined);
+  const shape = shapes[status] ?? (slow ? "open" : move?.toReceive ? "moving" : undefined);
   const state = slow ? `${status}, slow` : status;
   const reads = traffic?.reads.at(-1);
   return (
@@ -82,6 +91,7 @@ function Row(props: {
       <th scope="row">{name}</th>
       <td class={slow ? "is-slow" : `is-${status}`}>
         {shape !== undefined && <Icon shape={shape} />} {isStale.value ? `was ${state}` : state}
+        {move !== undefined && <Left of={move} />}
       </td>
       <td class="num">{known(usage?.keys, number)}</td>
       <td class="num">{known(usage?.storedBytes, bytes)}</td>
@@ -96,6 +106,21 @@ function Row(props: {
       <td>{zone}</td>
       <td>{http}</td>
     </tr>
+  );
+}
+
+/** A member that has just joined is up long before it has its data. */
+function Left({ of: { name, toReceive, toHandOver, target } }: { readonly of: Move }) {
+  return (
+    <>
+      {toReceive > 0 && (
+        <small class="left">
+          <meter value={target - toReceive} max={target} aria-label={`Partitions that ${name} has`} />{" "}
+          {number(toReceive)} of {count(target, "partition")} to receive
+        </small>
+      )}
+      {toHandOver > 0 && <small class="left">{count(toHandOver, "partition")} to hand over</small>}
+    </>
   );
 }
 

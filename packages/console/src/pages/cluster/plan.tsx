@@ -47,7 +47,8 @@ export function PlanChange({ cluster, close }: { readonly cluster: LiveCluster; 
     await (change === "leave"
       ? send("POST", `${at}/leave`)
       : send("DELETE", isLossAccepted ? `${at}?loseWrites=true` : at));
-    tell({ done: change === "leave" ? `${member} is leaving.` : `${member} is removed.` });
+    // This notice outlasts the leave, so it says only what stays true.
+    tell({ done: change === "leave" ? `Asked ${member} to leave.` : `${member} is removed.` });
   };
   const action = { leave: `Let ${member} leave`, remove: `Remove ${member}`, join: undefined }[change];
   return (

@@ -1,4 +1,5 @@
 /** The subscriptions: how far behind each is, which keys fail, and when one without a worker will end. */
+import { linkTo } from "../../app/router.js";
 import { Icon, type Shape } from "../../parts/icon.js";
 import { count, number } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
@@ -74,30 +75,44 @@ function Rows({ of: subscription }: { readonly of: SubscriptionStatus }) {
   );
 }
 
-function Ended({ of: { bucket, name } }: { readonly of: SubscriptionStatus }) {
+function Ended({ of: subscription }: { readonly of: SubscriptionStatus }) {
   return (
     <p>
-      No worker has run it for too long. To begin again, delete it:{" "}
-      <code>
-        kvorum subscriptions {bucket} --delete {name}
-      </code>
+      No worker has run it for too long. To begin again, delete it: <DeleteCommand of={subscription} />
     </p>
   );
 }
 
-function FailingKeys({ of: { failing, failingKeys } }: { readonly of: SubscriptionStatus }) {
+function DeleteCommand({ of: { bucket, name } }: { readonly of: SubscriptionStatus }) {
+  return (
+    <code>
+      kvorum subscriptions {bucket} --delete {name}
+    </code>
+  );
+}
+
+function FailingKeys({ of: subscription }: { readonly of: SubscriptionStatus }) {
+  const { bucket, state, failing, failingKeys } = subscription;
+  const [keys, are] = failing === 1 ? ["key has", "is"] : ["keys have", "are"];
   return (
     <>
-      <p>{count(failing, "key has failed, and is", "keys have failed, and are")} being retried.</p>
+      <p>
+        {number(failing)} {keys} failed, and {are}{" "}
+        {state === "running" ? "being retried." : "not retried until a worker runs."}
+      </p>
       {failingKeys.map(({ key, sort, failures, problem }, at) => (
         <p key={at}>
-          <code>
+          <a class="mono" href={linkTo("data", { bucket, key, sort })}>
             {key}
             {sort !== undefined && ` ${sort}`}
-          </code>
+          </a>
           , {count(failures, "time")}: {problem}
         </p>
       ))}
+      <p>
+        Correct the value or the handler{state === "idle" && ", and start a worker"}. To give up on a change, let the
+        handler catch its error. If you no longer need the subscription, delete it: <DeleteCommand of={subscription} />
+      </p>
     </>
   );
 }

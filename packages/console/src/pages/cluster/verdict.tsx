@@ -9,7 +9,7 @@ import type { RiskView } from "../../data/types.js";
 import { FormDialog } from "../../parts/form-dialog.js";
 import { Icon, type Shape } from "../../parts/icon.js";
 import { Loading, sentence } from "../../parts/states.js";
-import { count, names } from "../../parts/text.js";
+import { count, names, number } from "../../parts/text.js";
 import { Ago } from "../../parts/time.js";
 
 const shapes = { fine: "fine", degraded: "open", failing: "bad" } as const satisfies Record<string, Shape>;
@@ -106,7 +106,14 @@ function Silent({ name }: { readonly name: string }) {
 
 /** Moving data is no risk, so the report does not name it. */
 function Moving() {
-  const { members = [], settled = true, isolated = false, waitingFor } = cluster.value ?? {};
+  const {
+    members = [],
+    partitions = 0,
+    settled = true,
+    isolated = false,
+    waitingFor,
+    rebalancing,
+  } = cluster.value ?? {};
   if (settled || isolated) return null;
   const who = (["joining", "leaving"] as const).map((wanted) => {
     const all = members.filter(({ status }) => status === wanted).map(({ name }) => name);
@@ -120,6 +127,8 @@ function Moving() {
         {waitingFor === undefined
           ? "Partitions are moving to new replicas."
           : "Some partitions cannot move to their new replicas yet."}
+        {rebalancing !== undefined &&
+          ` ${number(rebalancing.partitions)} of ${count(partitions, "partition")} still to move.`}
         {members.map(({ name, status }) => status === "leaving" && <CancelLeave key={name} name={name} />)}
       </span>
     </li>

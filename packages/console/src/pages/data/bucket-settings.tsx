@@ -11,6 +11,7 @@ import { changeBucket, createBucket } from "./actions.js";
 import { LastWriteWarning } from "./last-write-warning.js";
 import { MergeFields, mergeSettingsIn, rulesPatch } from "./merge-settings.js";
 import { SchemaField, schemaIn } from "./schema.js";
+import { useSchemaTrial } from "./schema-trial.js";
 import type { BucketChange, BucketConfig } from "./types.js";
 
 type Quorum = BucketConfig["r"];
@@ -32,6 +33,7 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     setConflicts(mode);
     setConsistent(false);
   };
+  const trial = useSchemaTrial(bucket?.name ?? "", bucket?.config.ordered === true ? "item" : "key");
   const save = async (form: FormData): Promise<void> => {
     const name = bucket?.name ?? typed(form, "name");
     refuse(bucketProblem(name));
@@ -55,6 +57,7 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     );
     const change: BucketChange = { ...Object.fromEntries(edited), ...(form.has("ordered") && { ordered: true }) };
     const { merge, ...others } = change;
+    if (bucket !== undefined && change.schema) await trial.pass(change.schema);
     if (bucket === undefined) await createBucket(name, change).catch(adviseIfTaken);
     else await changeBucket(name, { ...others, ...(merge && { merge: rulesPatch(shown.merge, merge) }) });
     tell({ done: bucket === undefined ? `Created the bucket ${name}.` : `Changed the bucket ${name}.` });
@@ -121,6 +124,7 @@ export function BucketSettings({ bucket, close, changed }: Props) {
         <input name="ttl" defaultValue={String(shown.ttl ?? "")} />
       </label>
       <SchemaField schema={shown.schema} />
+      {trial.findings}
     </FormDialog>
   );
 }

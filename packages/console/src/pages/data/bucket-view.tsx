@@ -1,18 +1,19 @@
-/** One bucket: its settings in a sentence, its indexes, and its keys by prefix or by an index. */
+/** One bucket: its settings in a sentence, its indexes, and its keys by prefix, by a query or by an index. */
 import { useState } from "preact/hooks";
-import { route } from "../../app/router.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
 import { count, number } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 import { BucketSettings } from "./bucket-settings.js";
+import { DeleteMatches } from "./delete-matches.js";
 import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
+import { DialogButton } from "./dialog-button.js";
 import { Indexes } from "./indexes.js";
 import { useKeySearch } from "./key-search.js";
 import { KeyTable } from "./key-table.js";
 import { MergeSummary } from "./merge-settings.js";
 import { SchemaSummary } from "./schema.js";
 import { NewKey } from "./new-key.js";
-import { QueryField } from "./paging.js";
+import { entered, QueryField } from "./paging.js";
 import type { Bucket, BucketConfig } from "./types.js";
 
 interface Props {
@@ -24,12 +25,12 @@ interface Props {
 }
 
 export function BucketView({ bucket, counted, config, changed }: Props) {
-  const index = route.value.query.get("index") ?? "";
-  const [open, setOpen] = useState<"settings" | "empty" | "delete" | "key">();
+  const index = entered("index");
+  const prefix = entered("prefix");
+  const total = counted?.total ?? 0;
   const isOrdered = config.ordered === true;
   // A change of the bucket makes its lists start again.
   const [changes, setChanges] = useState(0);
-  const close = (): void => setOpen(undefined);
   const isChanged = (): void => {
     changed();
     setChanges((before) => before + 1);
@@ -40,42 +41,46 @@ export function BucketView({ bucket, counted, config, changed }: Props) {
         <h1 class="mono">{bucket}</h1>
         {counted !== undefined && <p class="dim">{keysIn(counted)}</p>}
         <div class="acts">
-          <button type="button" class="btn" onClick={() => setOpen("key")}>
-            {isOrdered ? "New item…" : "New key…"}
-          </button>
-          <button type="button" class="btn" onClick={() => setOpen("settings")}>
-            Settings…
-          </button>
-          <button type="button" class="btn" onClick={() => setOpen("empty")}>
-            Empty it…
-          </button>
-          <button type="button" class="btn" onClick={() => setOpen("delete")}>
-            Delete it…
-          </button>
+          <DialogButton label={isOrdered ? "New item…" : "New key…"}>
+            {(close) => <NewKey bucket={bucket} isOrdered={isOrdered} close={close} />}
+          </DialogButton>
+          <DialogButton label="Settings…">
+            {(close) => (
+              <BucketSettings
+                bucket={{ name: bucket, config, isEmpty: total === 0 }}
+                close={close}
+                changed={isChanged}
+              />
+            )}
+          </DialogButton>
+          {/* Above a filtered list, these would seem to mean only that list. */}
+          {index === "" && prefix === "" && (
+            <>
+              <DialogButton label="Empty it…">
+                {(close) => <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
+              </DialogButton>
+              <DialogButton label="Delete it…">
+                {(close) => <DeleteBucket bucket={bucket} close={close} changed={changed} />}
+              </DialogButton>
+            </>
+          )}
         </div>
       </header>
-      {open === "settings" && (
-        <BucketSettings
-          bucket={{ name: bucket, config, isEmpty: (counted?.total ?? 0) === 0 }}
-          close={close}
-          changed={isChanged}
-        />
-      )}
-      {open === "empty" && <EmptyBucket bucket={bucket} close={close} changed={isChanged} />}
-      {open === "delete" && <DeleteBucket bucket={bucket} close={close} changed={changed} />}
-      {open === "key" && <NewKey bucket={bucket} isOrdered={isOrdered} close={close} />}
       <Settings of={config} />
-      {(config.indexes !== undefined || index !== "") && (
-        <Indexes key={`indexes ${changes}`} bucket={bucket} config={config} chosen={index} />
+      <Indexes bucket={bucket} config={config} chosen={index} total={total} changes={changes} changed={isChanged} />
+      {index === "" && (
+        <div class="range by-key">
+          <QueryField name="prefix" label="Keys that begin with" />
+          {prefix !== "" && <DeleteMatches of={{ bucket, prefix }} isOrdered={isOrdered} changed={isChanged} />}
+        </div>
       )}
-      {index === "" && <QueryField name="prefix" label="Keys that begin with" />}
       {index === "" && <Keys key={changes} bucket={bucket} isOrdered={isOrdered} />}
     </article>
   );
 }
 
 function Keys({ bucket, isOrdered }: { readonly bucket: string; readonly isOrdered: boolean }) {
-  const prefix = route.value.query.get("prefix") ?? "";
+  const prefix = entered("prefix");
   const { keys, total, isSearching, hasMore, error, more } = useKeySearch(bucket, prefix);
   if (keys.length === 0 && isSearching) return <Loading what="keys" />;
   if (keys.length === 0 && error === undefined)

@@ -1,4 +1,4 @@
-/** The two changes of a bucket that can't be undone. Each is made only after the bucket's name was typed. */
+/** The changes of a bucket that can't be undone. Each is made only after the bucket's name was typed. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
@@ -44,18 +44,20 @@ export function EmptyBucket(props: Props) {
 interface ConfirmedProps extends Props {
   readonly title: string;
   readonly action: string;
+  readonly isDisabled?: boolean;
   readonly destroy: () => Promise<void>;
   readonly children: ComponentChildren;
 }
 
-function Confirmed({ bucket, title, action, destroy, changed, close, children }: ConfirmedProps) {
+export function Confirmed(props: ConfirmedProps) {
+  const { bucket, title, action, isDisabled = false, destroy, changed, close, children } = props;
   const run = async (form: FormData): Promise<void> => {
     if (typed(form, "name") !== bucket) throw new Error(`type ${bucket} to continue`);
     // Work that fails half way has changed the bucket, too.
     await destroy().finally(changed);
   };
   return (
-    <FormDialog title={title} action={action} isDanger run={run} close={close}>
+    <FormDialog title={title} action={action} isDanger isDisabled={isDisabled} run={run} close={close}>
       {children}
       <label>
         Type the bucket's name

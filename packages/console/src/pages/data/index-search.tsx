@@ -1,13 +1,13 @@
 /** A search by one of a bucket's indexes: its fields, which the page's address keeps, and the documents that match. */
 import type { IndexSetting } from "@kvorum/core";
 import { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "@kvorum/core/checks";
-import { route } from "../../app/router.js";
-import { idOf, type KeyName } from "../../data/names.js";
+import type { KeyName } from "../../data/names.js";
 import { Empty, Trouble } from "../../parts/states.js";
 import { names } from "../../parts/text.js";
 import { findByIndex } from "./actions.js";
-import { KeyTable } from "./key-table.js";
-import { PAGE_ROWS, Pages, QueryField, ReverseField } from "./paging.js";
+import { distinct, KeyTable } from "./key-table.js";
+import { entered, PAGE_ROWS, Pages, QueryField, ReverseField } from "./paging.js";
+import type { Page } from "./types.js";
 
 interface Props {
   readonly bucket: string;
@@ -17,13 +17,7 @@ interface Props {
 }
 
 export function IndexSearch(props: Props) {
-  const { paths = [], words, local } = props.setting;
-  if (words !== undefined)
-    return (
-      <Empty title="This index serves word search">
-        Search it with <code>kvorum find --search</code>, or with the option <code>search</code> of a query.
-      </Empty>
-    );
+  const { paths = [], local } = props.setting;
   const given = equalTexts(paths).length;
   const next = paths[given];
   return (
@@ -62,8 +56,8 @@ export function IndexSearch(props: Props) {
           <ReverseField />
         </div>
         <small class="dim">
-          Values are parsed as JSON, or else taken as strings: <code>7</code> is a number, and <code>"7"</code> and{" "}
-          <code>ada</code> are strings. <code>null</code> also matches a missing field.
+          <code>7</code> finds the number and the text, and <code>"7"</code> only the text. <code>null</code> also
+          matches a missing field.
         </small>
       </div>
       <Results {...props} />
@@ -74,10 +68,9 @@ export function IndexSearch(props: Props) {
 function Results({ bucket, index, setting: { paths = [], local = false }, isBuilding }: Props) {
   if (isBuilding)
     return <Empty title="The members are building this index">The results appear here when it is ready.</Empty>;
-  const key = local ? entered("key") : undefined;
-  if (local && key === undefined)
-    return <Empty title="Type a key">This index is local: it finds the items of one key.</Empty>;
-  const equal = equalTexts(paths).map(indexValueOf);
+  const key = local ? entered("key") : "";
+  if (local && key === "") return <Empty title="Type a key">This index is local: it finds the items of one key.</Empty>;
+  const equal = equalTexts(paths);
   const lacking = paths.slice(equal.length, valuesNeeded(paths));
   if (lacking.length > 0)
     return (
@@ -87,46 +80,55 @@ function Results({ bucket, index, setting: { paths = [], local = false }, isBuil
     );
 
   // The address keeps the bounds while no path is left for them, so that they return when a value is removed.
-  const [prefix, ...bounds] = equal.length < paths.length ? ["prefix", "start", "end"].map(entered) : [];
-  const [start, end] = bounds.map((text) => (text === undefined ? text : indexValueOf(text)));
+  const [prefix = "", ...bounds] = equal.length < paths.length ? ["prefix", "start", "end"].map(entered) : [];
+  const ranges = rangesOf(prefix, bounds);
   const problem =
-    equal.map((value, at) => indexValueProblem(`a value for ${paths[at]}`, value)).find(Boolean) ??
-    indexFilterProblem({ prefix, start, end });
+    equal.map((text, at) => indexValueProblem(`a value for ${paths[at]}`, indexValueOf(text))).find(Boolean) ??
+    (ranges.every((range) => range.problem !== undefined) ? ranges[0]?.problem : undefined);
   if (problem !== undefined) return <Trouble error={new Error(problem)} />;
 
-  const [from, to] = bounds.map((text) => text && jsonOfTyped(text));
-  const query = {
-    key,
-    prefix,
-    reverse: entered("reverse"),
-    limit: PAGE_ROWS,
-    equal: `[${equalTexts(paths).map(jsonOfTyped).join()}]`,
-    start: from,
-    end: to,
+  const reverse = entered("reverse");
+  const ascending = equal
+    .reduce<string[][]>((all, text) => all.flatMap((each) => readingsOf(text).map((json) => [...each, json])), [[]])
+    .flatMap((values) =>
+      ranges
+        .filter((range) => range.problem === undefined)
+        .map(({ start, end }) => ({ key, prefix, reverse, limit: PAGE_ROWS, equal: `[${values.join()}]`, start, end })),
+    );
+  // An index has texts behind all other values, so these searches follow each other in its order.
+  const searches = reverse === "" ? ascending : ascending.toReversed();
+  // A page's cursor is the number of a search, and that search's own cursor.
+  const load = async (cursor = "0 ", signal: AbortSignal): Promise<Page<KeyName>> => {
+    const [at, own] = cursor.split(" ");
+    const page = await findByIndex(bucket, index, { ...searches[Number(at)], cursor: own }, signal);
+    const next = page.cursor === null ? Number(at) + 1 : Number(at);
+    return { rows: page.rows, cursor: next < searches.length ? `${next} ${page.cursor ?? ""}` : null };
   };
   return (
-    <Pages
-      key={JSON.stringify([index, paths, query])}
-      load={(cursor, signal) => findByIndex(bucket, index, { ...query, cursor }, signal)}
-      empty="No document matches"
-    >
+    <Pages key={JSON.stringify([index, paths, searches])} load={load} empty="No document matches">
       {(found) => <KeyTable names={distinct(found)} hasManyKeys={!local} />}
     </Pages>
   );
 }
 
-/** A document that moves in the index between two pages can be on both. */
-function distinct(found: readonly KeyName[]): KeyName[] {
-  return [...new Map(found.map((name) => [idOf(name), name])).values()];
+/** What a typed text may mean, as JSON. The zip code 10277 may be stored as a number or as a text. */
+function readingsOf(text: string): string[] {
+  const json = jsonOfTyped(text);
+  return /^["[{]/.test(json.trim()) ? [json] : [json, JSON.stringify(text)];
 }
 
-function entered(name: string): string | undefined {
-  return route.value.query.get(name) || undefined;
+/** The bounds as they are typed, and all as texts. A range that mixes types has a problem. */
+function rangesOf(prefix: string, bounds: readonly string[]) {
+  const readings = [0, -1].map((at) => bounds.map((text) => (text === "" ? undefined : readingsOf(text).at(at))));
+  return readings.slice(0, String(readings[0]) === String(readings[1]) ? 1 : 2).map(([start, end]) => {
+    const [from, to] = [start, end].map((json) => (json === undefined ? json : indexValueOf(json)));
+    return { start, end, problem: indexFilterProblem({ prefix: prefix || undefined, start: from, end: to }) };
+  });
 }
 
 /** What was typed for the first paths, up to the first empty field. */
 function equalTexts(paths: readonly string[]): string[] {
-  const texts = paths.map((_, at) => entered(`equal${at}`) ?? "");
+  const texts = paths.map((_, at) => entered(`equal${at}`));
   return texts.includes("") ? texts.slice(0, texts.indexOf("")) : texts;
 }
 

@@ -1,4 +1,4 @@
-/** A bucket's indexes: how far each is built, and the choice of one for a search. */
+/** A bucket's indexes: how far each is built, and the choice between a search by key, by a query and by one of them. */
 import type { IndexView } from "@kvorum/core";
 import { useRef } from "preact/hooks";
 import { go, link } from "../../app/router.js";
@@ -8,8 +8,12 @@ import { Empty, Trouble } from "../../parts/states.js";
 import { count, names } from "../../parts/text.js";
 import { readIndexes } from "./actions.js";
 import { IndexSearch } from "./index-search.js";
+import { NewIndex, RemoveIndex } from "./index-settings.js";
+import { QueryView } from "./query-view.js";
 import type { BucketConfig } from "./types.js";
 
+/** Stands for a query in the place of an index's name, which it cannot be. */
+const ANY_INDEX = "*";
 const BUILDING_EVERY_MS = 1_000;
 const READY_EVERY_MS = 10_000;
 
@@ -18,15 +22,23 @@ interface Props {
   readonly config: BucketConfig;
   /** The index that the page's address names; empty for none. */
   readonly chosen: string;
+  /** How many keys or items the bucket has. */
+  readonly total: number;
+  /** How often this page has changed the bucket. */
+  readonly changes: number;
+  readonly changed: () => void;
 }
 
-export function Indexes({ bucket, config, chosen }: Props) {
+export function Indexes({ bucket, config, chosen, total, changes, changed }: Props) {
   const all = Object.entries(config.indexes ?? {});
-  const areReady = useRef(false);
-  const views = useResource((signal) => readIndexes(bucket, signal), [bucket, config.indexes, config.merge], {
-    everyMs: areReady.current ? READY_EVERY_MS : BUILDING_EVERY_MS,
+  const inputs = JSON.stringify([bucket, config.indexes, config.merge]);
+  const readyFor = useRef("");
+  const views = useResource(async (signal) => (all.length === 0 ? [] : await readIndexes(bucket, signal)), [inputs], {
+    everyMs: readyFor.current === inputs ? READY_EVERY_MS : BUILDING_EVERY_MS,
+    now: changes,
   });
-  areReady.current = views.value?.every(({ ready }) => ready) === true;
+  readyFor.current = views.value?.every(({ ready }) => ready) === true ? inputs : "";
+  const round = `${changes} ${views.value?.filter(({ ready }) => !ready).length ?? 0}`;
   const viewOf = (name: string): IndexView | undefined => views.value?.find((view) => view.name === name);
   const setting = all.find(([name]) => name === chosen)?.[1];
   const addressOf = (index: string): string => link("data", [bucket], { index });
@@ -60,7 +72,7 @@ export function Indexes({ bucket, config, chosen }: Props) {
                   <Sample of={viewOf(name)} />
                 </td>
                 <td>
-                  <State of={viewOf(name)} />
+                  <State of={viewOf(name)} total={total} />
                 </td>
               </tr>
             ))}
@@ -68,21 +80,35 @@ export function Indexes({ bucket, config, chosen }: Props) {
         </table>
       )}
       {views.error !== undefined && <Trouble error={views.error} again={views.again} />}
-      <label class="prefix search-by">
-        <span class="dim">Search by</span>
-        <select value={chosen} onChange={(event) => go(addressOf(event.currentTarget.value))}>
-          <option value="">the key</option>
-          {all.map(([name]) => (
-            <option key={name} value={name}>
-              {name}
-            </option>
-          ))}
-        </select>
-      </label>
-      {setting !== undefined && (
-        <IndexSearch bucket={bucket} index={chosen} setting={setting} isBuilding={isBuilding(viewOf(chosen))} />
+      <div class="range search-by">
+        <label class="prefix">
+          <span class="dim">Search by</span>
+          <select value={chosen} onChange={(event) => go(addressOf(event.currentTarget.value))}>
+            <option value="">the key</option>
+            <option value={ANY_INDEX}>a query</option>
+            {all.map(([name]) => (
+              <option key={name} value={name}>
+                {name}
+              </option>
+            ))}
+          </select>
+        </label>
+        <NewIndex label="New index…" bucket={bucket} config={config} changed={changed} />
+        {setting !== undefined && <RemoveIndex key={chosen} bucket={bucket} index={chosen} changed={changed} />}
+      </div>
+      {chosen === ANY_INDEX || setting?.words !== undefined ? (
+        <QueryView bucket={bucket} config={config} round={round} changed={changed} />
+      ) : setting !== undefined ? (
+        <IndexSearch
+          key={changes}
+          bucket={bucket}
+          index={chosen}
+          setting={setting}
+          isBuilding={isBuilding(viewOf(chosen))}
+        />
+      ) : (
+        chosen !== "" && <Empty title={`This bucket has no index ${chosen}`} />
       )}
-      {setting === undefined && chosen !== "" && <Empty title={`This bucket has no index ${chosen}`} />}
     </>
   );
 }
@@ -108,7 +134,7 @@ function Sample({ of: view }: { readonly of: IndexView | undefined }) {
   );
 }
 
-function State({ of: view }: { readonly of: IndexView | undefined }) {
+function State({ of: view, total }: { readonly of: IndexView | undefined; readonly total: number }) {
   if (view === undefined) return <span class="dim">–</span>;
   if (view.ready) return <>ready</>;
   if (view.duplicates !== undefined)
@@ -118,11 +144,14 @@ function State({ of: view }: { readonly of: IndexView | undefined }) {
         same values
       </>
     );
+  const left = Math.round(total * (1 - view.progress));
   const silent = view.members.filter(({ progress }) => progress === null).map(({ node }) => node);
   return (
     <>
       <Icon shape={isBuilding(view) ? "moving" : "open"} />{" "}
-      {isBuilding(view) ? `${Math.floor(100 * view.progress)} % built` : "built, but not ready"}
+      {isBuilding(view)
+        ? `${Math.floor(100 * view.progress)} % built${left > 0 ? `, about ${count(left, "document")} left` : ""}`
+        : "built, but not ready"}
       {silent.length > 0 && `; no response from ${names(silent)}`}
     </>
   );

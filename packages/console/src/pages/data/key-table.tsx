@@ -61,6 +61,11 @@ export function KeyTable({
   );
 }
 
+/** A document that moves in an index between two pages can be on both. */
+export function distinct(found: readonly KeyName[]): KeyName[] {
+  return [...new Map(found.map((name) => [idOf(name), name])).values()];
+}
+
 function Cells({ name, preview }: { readonly name: KeyName; readonly preview: Preview | undefined }) {
   if (preview?.items !== undefined) {
     const { names, hasMore } = preview.items;

@@ -56,14 +56,17 @@ export function Pages<T>({ load, empty, children }: Props<T>) {
 export function QueryField(props: {
   readonly name: string;
   readonly label: ComponentChildren;
+  readonly example?: string;
   readonly isDisabled?: boolean;
 }) {
-  const { name, label, isDisabled = false } = props;
+  const { name, label, example, isDisabled = false } = props;
   return (
     <label class="prefix">
       <span class="dim">{label}</span>
       <input
-        value={route.value.query.get(name) ?? ""}
+        value={entered(name)}
+        placeholder={example}
+        spellcheck={false}
         disabled={isDisabled}
         autocapitalize="off"
         onInput={(event) => setQuery(name, event.currentTarget.value)}
@@ -72,17 +75,26 @@ export function QueryField(props: {
   );
 }
 
-export function ReverseField() {
+export function CheckField({ name, label }: { readonly name: string; readonly label: string }) {
   return (
     <label class="check">
       <input
         type="checkbox"
-        checked={route.value.query.has("reverse")}
-        onChange={(event) => setQuery("reverse", event.currentTarget.checked ? "true" : "")}
+        checked={route.value.query.has(name)}
+        onChange={(event) => setQuery(name, event.currentTarget.checked ? "true" : "")}
       />
-      Descending
+      {label}
     </label>
   );
+}
+
+export function ReverseField() {
+  return <CheckField name="reverse" label="Descending" />;
+}
+
+/** What the field with this name has. */
+export function entered(name: string): string {
+  return route.value.query.get(name) ?? "";
 }
 
 function setQuery(name: string, value: string): void {

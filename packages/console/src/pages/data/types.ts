@@ -1,13 +1,16 @@
 /** The documents about buckets and keys. */
-import type { BucketChange, BucketConfig as Settings, BucketCount, ContentKind } from "@kvorum/core";
+import type { BucketChange, BucketConfig as Settings, BucketCount, ContentKind, IndexSetting } from "@kvorum/core";
 import type { MergeRule, MergeView } from "@kvorum/core/checks";
 import type { KeyName } from "../../data/names.js";
 import type { Table } from "./tables/types.js";
 
 export type { BucketChange } from "@kvorum/core";
 
-/** A rule that is null is removed. */
-export type BucketPatch = Omit<BucketChange, "merge"> & { readonly merge?: Readonly<Record<string, MergeRule | null>> };
+/** A rule or an index that is null is removed. */
+export type BucketPatch = Omit<BucketChange, "merge" | "indexes"> & {
+  readonly merge?: Readonly<Record<string, MergeRule | null>>;
+  readonly indexes?: Readonly<Record<string, IndexSetting | null>> | null | undefined;
+};
 
 export type BucketConfig = Settings & { readonly table?: Table };
 
