@@ -38,7 +38,7 @@ export function Indexes({ bucket, config, chosen, total, changes, changed }: Pro
     now: changes,
   });
   readyFor.current = views.value?.every(({ ready }) => ready) === true ? inputs : "";
-  const round = `${changes} ${views.value?.filter(({ ready }) => !ready).length ?? 0}`;
+  const round = JSON.stringify([changes, views.value?.map(({ name, ready }) => ready && name) ?? []]);
   const viewOf = (name: string): IndexView | undefined => views.value?.find((view) => view.name === name);
   const setting = all.find(([name]) => name === chosen)?.[1];
   const addressOf = (index: string): string => link("data", [bucket], { index });
