@@ -19,6 +19,7 @@ it.each([
     stamp: 1,
     deleted: false,
     contentType: "",
+    origin: { node: "n1", fallback: false, context: true },
     value: Uint8Array.of(value),
     operation: { id: markAsSave(new Uint8Array(16)), check: BigInt(at + 1) },
   }));
