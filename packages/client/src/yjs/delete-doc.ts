@@ -2,6 +2,7 @@
 import type { Kvorum } from "@kvorum/client";
 import { refuseUnknown } from "@kvorum/client/internal";
 import { warnOf } from "./events.js";
+import { Pieces } from "./pieces.js";
 import { StoredDoc } from "./stored-doc.js";
 
 export interface DeleteDocOptions {
@@ -28,4 +29,9 @@ export async function deleteDoc(
   const stored = new StoredDoc(kv, bucket, key, warnOf);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   await stored.deleteAll(signal);
+  // Otherwise this device's next provider would start from the deleted text.
+  const device = (kv as Partial<Kvorum<boolean>>).offlineDevice?.();
+  if (device?.isUsable !== true) return;
+  const pieces = new Pieces(device, bucket, key);
+  await Promise.all([pieces.deleteAll("unsent"), pieces.deleteAll("copy")]);
 }

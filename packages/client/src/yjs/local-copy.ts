@@ -100,6 +100,8 @@ export class LocalCopy implements OpenText {
       this.#ask();
       host.onChange();
     });
+    // Until the device's pieces show otherwise, all content that the program has given the document is unsent.
+    if (host.doc.store.clients.size > 0) this.#fresh.push({ update: this.encoded(), isEdit: true });
     host.doc.on("afterTransaction", this.#onTransaction);
     host.doc.on("update", this.#onUpdate);
     this.loaded = this.#inTurn(() => this.#load());
@@ -255,7 +257,7 @@ export class LocalCopy implements OpenText {
     this.#isAsked = true;
     void this.#inTurn(async () => {
       this.#isAsked = false;
-      if (!this.#mayWrite) return;
+      if (!this.#mayWrite) return void this.#received.splice(0);
       await this.#write().finally(() => (this.#isWritingEdit = false));
       this.storeError = undefined;
     });

@@ -136,6 +136,27 @@ it("the copy of a deleted document is not stored again, and is removed", async (
   expect(await room.loaded()).toBe("");
 });
 
+it("a document that this device deletes can be made anew at once", async () => {
+  const { room, store, first, tab } = await onDevice();
+  await first.provider.destroy();
+  await deleteDoc(first.kv, BUCKET, KEY);
+  const next = await tab(store);
+  await next.provider.whenSynced;
+  await type(next, "Anew");
+  await next.provider.flush();
+  expect([next.text.toJSON(), await room.loaded()]).toEqual(["Anew", "Anew"]);
+});
+
+it("a document that a program has filled is stored by destroy, even if the store fails", async () => {
+  const { room, store, client } = await onDevice();
+  const line = await client(store);
+  store.refuses = ["keys", "put"];
+  const doc = new Y.Doc();
+  doc.getText().insert(0, "!");
+  await room.user(doc, line).provider.destroy();
+  expect(await room.loaded()).toContain("!");
+});
+
 it("long typing leaves few pieces, with or without a network", async () => {
   const { room, store, first, tab } = await onDevice();
   await disconnect(first);
