@@ -242,3 +242,21 @@ const seeds = Array.from({ length: count(1, 12) }, (_, at) => at + 1);
 test.each(seeds)("random actions of two users lose no typing: seed %i", (seed) =>
   typeAtRandom(node(), seed, count(22, 88)),
 );
+
+test("Escape asks before it closes a dialog in which the user has typed", async () => {
+  const { page } = await openKey("typing/escape", "text");
+  await page.goto(page.url().replace("/typing/escape", "/typing"));
+  await page.getByRole("button", { name: "New key…" }).click();
+  const name = page.getByRole("dialog").getByRole("textbox").first();
+  await name.pressSequentially("half");
+  const answers = [];
+  page.on(
+    "dialog",
+    (question) => void (answers.push(question.message()) === 1 ? question.dismiss() : question.accept()),
+  );
+  await page.keyboard.press("Escape");
+  await name.pressSequentially("!");
+  expect([answers, await name.inputValue()]).toEqual([["Discard what you have typed?"], "half!"]);
+  await page.keyboard.press("Escape");
+  await page.getByRole("dialog").waitFor({ state: "hidden" });
+});

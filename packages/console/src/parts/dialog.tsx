@@ -6,15 +6,22 @@ interface Props {
   readonly title: string;
   readonly close: () => void;
   readonly isWide?: boolean;
+  /** Whether Esc asks first, once the user has typed something. */
+  readonly guardsText?: boolean;
   /** Makes the content a form. */
   readonly submit?: (form: FormData) => void;
   readonly children: ComponentChildren;
 }
 
-export function Dialog({ title, close, isWide = false, submit, children }: Props) {
+export function Dialog({ title, close, isWide = false, guardsText = false, submit, children }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useEffect(() => dialog.current?.showModal(), []);
+  const hasTyped = useRef(false);
+  const noteTyping = (event: Event): void => void (hasTyped.current ||= event instanceof InputEvent);
+  const escape = (event: Event): void => {
+    if (guardsText && hasTyped.current && !confirm("Discard what you have typed?")) event.preventDefault();
+  };
   const submitted = (event: SubmitEvent): void => {
     event.preventDefault();
     submit?.(new FormData(event.currentTarget as HTMLFormElement));
@@ -26,7 +33,14 @@ export function Dialog({ title, close, isWide = false, submit, children }: Props
     </>
   );
   return (
-    <dialog ref={dialog} class={isWide ? "wide" : undefined} aria-labelledby={id} onClose={close}>
+    <dialog
+      ref={dialog}
+      class={isWide ? "wide" : undefined}
+      aria-labelledby={id}
+      onInput={noteTyping}
+      onCancel={escape}
+      onClose={close}
+    >
       {submit === undefined ? (
         <div class="form">{content}</div>
       ) : (

@@ -34,7 +34,7 @@ export function FormDialog(props: Props) {
     }
   };
   return (
-    <Dialog title={title} close={close} isWide={isWide} submit={(form) => void submit(form)}>
+    <Dialog title={title} close={close} isWide={isWide} guardsText={!isDanger} submit={(form) => void submit(form)}>
       {children}
       <div class="acts">
         {error !== undefined && <Trouble error={error} />}

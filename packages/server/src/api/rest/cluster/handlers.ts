@@ -71,10 +71,10 @@ export function risk(exchange: Exchange, { query }: Target): void {
     asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
     tables && reportsOn(STATED_TOPIC),
     reportsOn(MEMORY_TOPIC),
-    // Without subscriptions, the members need not be asked.
+    // Without subscriptions, the members need not be asked. A node that is starting still reports all other risks.
     node.subscriptions.own().length === 0
       ? []
-      : asked<readonly SubscriptionView[]>((reply) => node.subscriptions.list(undefined, reply)),
+      : asked<readonly SubscriptionView[]>((reply) => node.subscriptions.list(undefined, reply)).catch(() => []),
   ]);
   work(exchange, answers, ([ofData, stated, memory, subscriptions]) => {
     const view = withSubscriptions(ofData, subscriptions);
