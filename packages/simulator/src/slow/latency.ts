@@ -153,11 +153,13 @@ function lingerMs(slowness: Slowness): number {
 }
 
 /**
- * Whether `timed` must wait for the `earlier` request. A client keeps its writes of a plain key in order, so one that a
- * slow member has received holds up the next (SPEC.md, "Slow nodes").
+ * Whether `timed` must wait for the `earlier` request. A client keeps its writes of a plain key in order, and the nodes
+ * run all writes of a document in turn. So one that a slow member has received holds up the next (SPEC.md, "Slow nodes").
  */
 function waitsBehind(timed: Timed, earlier: Timed): boolean {
-  const arePlainWrites = [timed, earlier].every(({ kind }) => kind.isWrite && kind.bucket === "values");
+  const areWritesOf = (bucket: string): boolean =>
+    [timed, earlier].every(({ kind }) => kind.isWrite && kind.bucket === bucket);
   const isOfOneClient = timed.caller === earlier.caller && timed.caller.entrance !== "http";
-  return arePlainWrites && isOfOneClient && timed.keys.some((key) => earlier.keys.includes(key));
+  const areInOrder = areWritesOf("notes") || (areWritesOf("values") && isOfOneClient);
+  return areInOrder && timed.keys.some((key) => earlier.keys.includes(key));
 }
