@@ -37,7 +37,7 @@ type ChoreName = "follow" | "publish" | "compact" | "erase" | "deliver";
 /**
  * The timing of each background job, in milliseconds: the least and the most delay before it runs, and the longest
  * pause after a failure. `follow` watches the document, `publish` writes the user's cursor, and `compact` merges the
- * stored updates into one. `erase` does that too once the user pauses, if they have deleted content. `deliver` looks for
+ * stored updates into one. `erase` does that too once the user pauses, if any has deleted content. `deliver` looks for
  * changes that closed tabs have left on the device. Each pause after a failure is shortened at random, by up to half.
  */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
@@ -111,6 +111,8 @@ export class KvorumProvider implements AsyncDisposable {
   #isHidden = false;
   #destroyed: Promise<void> | undefined;
   #writtenAtMs = 0;
+  /** Whether a write since the last erasing has deleted content. The watch may not have reported that write yet. */
+  #hasDeleted = false;
 
   /**
    * Starts to load the document, unless the option `connect` is false. If the bucket is empty and not ordered, the
@@ -143,7 +145,8 @@ export class KvorumProvider implements AsyncDisposable {
         this.#chores.compact.ask();
         this.#writtenAtMs = now();
         this.#failures.save = undefined;
-        if (hasDeleted && doc.gc) this.#chores.erase.ask();
+        this.#hasDeleted ||= hasDeleted;
+        if (doc.gc) this.#chores.erase.ask();
         this.#chores.publish.permitted();
       },
       onFailure: (error, isNew) => this.#failed("save", error, isNew),
@@ -525,10 +528,15 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   async #erase(): Promise<void> {
-    const bytes = this.#saver.entries?.updates.reduce((sum, { length }) => sum + length, 0) ?? 0;
+    const { entries } = this.#saver;
+    const bytes = entries?.updates.reduce((sum, { length }) => sum + length, 0) ?? 0;
     const quietMs = Math.min(QUIET_MS.most, QUIET_MS.least + bytes * QUIET_MS.perByte);
-    if (this.#destroyed === undefined && now() - this.#writtenAtMs < quietMs) this.#chores.erase.ask();
-    else await this.#stored.dropDeleted(this.#stopped.signal);
+    const writtenAtMs = this.#writtenAtMs;
+    if (this.#destroyed === undefined && now() - writtenAtMs < quietMs) return this.#chores.erase.ask();
+    // The stored updates may also hold what another user has deleted, whose page was closed before it could erase that.
+    if (!this.#hasDeleted && !entries?.withDeletedContent.length) return;
+    await this.#stored.dropDeleted(this.#stopped.signal);
+    if (this.#writtenAtMs === writtenAtMs) this.#hasDeleted = false;
   }
 
   #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {

@@ -38,6 +38,11 @@ async function roomWith(count: number): Promise<[Room, ...User[]]> {
   return [room, ...(await Promise.all(Array.from({ length: count }, () => room.synced())))];
 }
 
+async function expireSoon(room: Room): Promise<void> {
+  for (const { sort, siblings, context } of await room.stored())
+    await room.items.put(sort, siblings[0]!.value, { context, ttl: 1 });
+}
+
 const compact = ({ kv }: Line) => new StoredDoc(kv, BUCKET, KEY, () => {}).compact(true, new AbortController().signal);
 
 describe.each(Object.entries(removals))("after %s", (_, remove) => {
@@ -95,8 +100,7 @@ describe.each(Object.entries(removals))("after %s", (_, remove) => {
 
 test("I1501: an idle page reports an expiry once, and neither tidying, flush nor its end brings the document back", async () => {
   const [room, ada] = (await roomWith(1)) as [Room, User];
-  for (const { sort, siblings, context } of await room.stored())
-    await room.items.put(sort, siblings[0]!.value, { context, ttl: 1 });
+  await expireSoon(room);
   await until(() => !ada.provider.saved);
   ada.provider.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
   for (const _ of [1, 2]) await expect(ada.provider.flush()).rejects.toMatchObject({ code: "not-found" });
@@ -148,6 +152,25 @@ describe("I2702: a local copy", () => {
     return [room, Y.encodeStateAsUpdate(ada.provider.doc)];
   }
 
+  function withKeystroke(copy: Uint8Array): Uint8Array {
+    const offline = new Y.Doc();
+    Y.applyUpdate(offline, copy);
+    keystrokes("!", offline);
+    return Y.encodeStateAsUpdate(offline);
+  }
+
+  const endings: Record<string, (room: Room) => Promise<unknown>> = {
+    deleteDoc: (room) => deleteDoc(room.admin, BUCKET, KEY),
+    "a purge": async (room) => {
+      for (const { sort } of await room.stored()) await room.items.delete(sort, { purge: true });
+    },
+    "an expiry": async (room) => {
+      await expireSoon(room);
+      await until(async () => (await room.stored()).length === 0);
+    },
+    "the deletion of its bucket": (room) => room.admin.deleteBucket(BUCKET),
+  };
+
   async function openedWith(room: Room, copy: Uint8Array, when: string): Promise<User> {
     const doc = new Y.Doc();
     if (when === "before") Y.applyUpdate(doc, copy);
@@ -157,31 +180,42 @@ describe("I2702: a local copy", () => {
   }
 
   describe.each(["before", "after"])("that arrives %s the first load", (when) => {
-    test("does not bring a deleted document back, and the page is told", async () => {
-      const [room, copy] = await roomWithCopy();
-      await deleteDoc(room.admin, BUCKET, KEY);
-      const page = await openedWith(room, copy, when);
-      await expect(page.provider.flush()).rejects.toMatchObject({ code: "not-found" });
-      await page.provider.destroy();
-      expect([page.provider.saved, page.errors.length, page.requests.filter(isUpdate)]).toEqual([false, 1, []]);
+    describe.each(Object.entries(endings))("after %s", (_, end) => {
+      test("does not bring the document back, and the page is told", async () => {
+        const [room, copy] = await roomWithCopy();
+        await end(room);
+        const page = await openedWith(room, copy, when);
+        await expect(page.provider.flush()).rejects.toMatchObject({ code: "not-found" });
+        await page.provider.destroy();
+        expect([page.provider.saved, page.errors.length, page.requests.filter(isUpdate)]).toEqual([false, 1, []]);
+      });
+
+      test("stays out of a new document with its key, even after an edit", async () => {
+        const [room, copy] = await roomWithCopy();
+        await end(room);
+        await typed(await room.synced(), "new");
+        const page = await openedWith(room, copy, when);
+        await expect(typed(page, "!")).rejects.toMatchObject({ code: "not-found" });
+        await expect(page.provider.destroy()).rejects.toMatchObject({ code: "not-found" });
+        expect([await room.loaded(), page.requests.filter(isUpdate)]).toEqual(["new", []]);
+      });
     });
 
-    test("stays out of a new document with its key, even after an edit", async () => {
+    test("has its unsaved changes stored once its document arrives, as by a restore or over a link", async () => {
       const [room, copy] = await roomWithCopy();
+      const updates = (await room.stored()).map(({ siblings }) => siblings[0]!.value);
       await deleteDoc(room.admin, BUCKET, KEY);
-      await typed(await room.synced(), "new");
-      const page = await openedWith(room, copy, when);
-      await expect(typed(page, "!")).rejects.toMatchObject({ code: "not-found" });
-      await expect(page.provider.destroy()).rejects.toMatchObject({ code: "not-found" });
-      expect([await room.loaded(), page.requests.filter(isUpdate)]).toEqual(["new", []]);
+      const page = await openedWith(room, withKeystroke(copy), when);
+      await expect(page.provider.flush()).rejects.toMatchObject({ code: "not-found" });
+      expect(await room.stored()).toEqual([]);
+      await room.store(updates);
+      await until(() => page.provider.saved);
+      expect(await room.loaded()).toMatch(/^(secret!|!secret)$/);
     });
 
     test("has its unsaved changes stored if the document is still there", async () => {
       const [room, copy] = await roomWithCopy();
-      const offline = new Y.Doc();
-      Y.applyUpdate(offline, copy);
-      keystrokes("!", offline);
-      await (await openedWith(room, Y.encodeStateAsUpdate(offline), when)).provider.flush();
+      await (await openedWith(room, withKeystroke(copy), when)).provider.flush();
       expect(await room.loaded()).toMatch(/^(secret!|!secret)$/);
     });
   });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import * as Y from "yjs";
 import { count } from "../../../core/test/counts.js";
 import { StoredDoc } from "../../src/yjs/stored-doc.js";
-import { BUCKET, KEY, openRoom, PATIENT, updateOf } from "./room.js";
+import { BUCKET, expectText, KEY, openRoom, PATIENT, updateOf } from "./room.js";
 
 const bytesIn = async (room) =>
   Buffer.concat((await room.stored()).flatMap(({ siblings }) => siblings.map(({ value }) => value))).toString("latin1");
@@ -22,6 +22,23 @@ test("I2903: a deleted sentence is gone soon after its writer pauses, and the re
   expect(await room.loaded()).toBe(ada.text.toJSON());
   expect([Math.max(...ada.requests.map(({ bytes }) => bytes)) < 1_000, ada.errors]).toEqual([true, []]);
 });
+
+test.each(["before", "after"])(
+  "I2903: text that a closed page has deleted %s another has opened is gone after that one's next save",
+  async (when) => {
+    const room = await openRoom();
+    const closed = new Y.Doc();
+    await room.store([updateOf(closed, (text) => text.insert(0, "SECRET, and more"))]);
+    const early = when === "after" ? await room.synced() : undefined;
+    await room.store([updateOf(closed, (text) => text.delete(0, 6))]);
+    const bob = early ?? (await room.synced());
+    await expectText(bob, ", and more");
+    bob.text.insert(0, "Less");
+    await bob.provider.destroy();
+    expect(await bytesIn(room)).not.toContain("SECRET");
+    expect(await room.loaded()).toBe("Less, and more");
+  },
+);
 
 test("a document with gc: false keeps its deleted text", async () => {
   const room = await openRoom();
