@@ -39,10 +39,13 @@ export class Numbering {
   readonly #options: NumberingOptions;
   readonly #pacing: Pacing;
   readonly #done = new Set<string>();
+  /** The buckets that are known to be numbered. Every follower asks at each read, and a bucket may have hundreds. */
+  readonly #doneBuckets = new Set<string>();
 
   constructor(options: NumberingOptions) {
     this.#options = options;
     this.#pacing = new Pacing(options.environment.clock, PACE);
+    options.followers.onChange(() => this.#doneBuckets.clear());
   }
 
   *run(): Task {
@@ -66,7 +69,10 @@ export class Numbering {
   }
 
   isDone(bucket: string): boolean {
-    return this.#options.followers.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
+    if (this.#doneBuckets.has(bucket)) return true;
+    const isDone = this.#options.followers.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
+    if (isDone) this.#doneBuckets.add(bucket);
+    return isDone;
   }
 
   /**
