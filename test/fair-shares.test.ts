@@ -51,17 +51,18 @@ async function metric(name: string): Promise<number> {
 const refusals = (share: string): Promise<number> => metric(`kvorum_user_refusals_total{share="${share}"}`);
 
 /**
- * Connects until the node refuses with the cause. On a slow machine the time may be over before that, and a few of the user's
- * clients may have given up their connections after a timeout, whose places are then free.
+ * Connects until the node refuses with the cause. On a slow machine the time may be over before that, and any number of the
+ * user's clients may have given up their connections after a timeout, whose places are then free.
  */
-async function expectRefusal(seed: string, token: string): Promise<void> {
-  for (let accepted = 0, timeout = 500; accepted < 48 && timeout < 60_000;) {
+async function expectRefusal(seed: string, token: string, share: number): Promise<void> {
+  const others: string[] = [];
+  for (let accepted = 0, timeout = 500; accepted <= share && timeout < 60_000; timeout = 500 * 2 ** others.length) {
     const error = await client(seed, token, timeout).catch((thrown: unknown) => thrown);
     if (!(error instanceof Error)) accepted++;
     else if (error.message.includes(OVER_SHARE)) return;
-    else timeout *= 2;
+    else others.push(error.message);
   }
-  throw new Error(`${seed} has refused no connection with the cause`);
+  throw new Error(`${seed} has refused no connection with the cause; other failures: ${JSON.stringify(others)}`);
 }
 
 it("I1265, I1266, I1269: while one user leaks watches and connections and floods writes, another connects, watches and writes", async () => {
@@ -71,7 +72,7 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   const page = await client(http.url, () => ada);
   await Promise.all(times(143, () => client(http.url, ada)));
   await Promise.all(times(48, () => client(peer, ada)));
-  await Promise.all([expectRefusal(http.url, ada), expectRefusal(peer, ada)]);
+  await Promise.all([expectRefusal(http.url, ada, 144), expectRefusal(peer, ada, 48)]);
   await until("the refused ones have closed", async () => (await metric("kvorum_websocket_connections")) <= 144);
   const notes = page.bucket("notes", { codec: json() });
   const leaks = new AbortController();
