@@ -80,6 +80,28 @@ describe.each(CREATIONS)("a document that %s has created after a delete", (_, cr
   });
 });
 
+describe("a save whose read is forgotten, after a delete and another late save", () => {
+  it.each([EVE, undefined])("does not reach the predecessor that the other has brought back, with base %j", (base) => {
+    const [a] = sites(ADA);
+    const ofAda = a.read();
+    const read = deleted(a).replace(EVE).read();
+    deleted(a).edit("put", { ...ADA, phone: 1 }, { read: ofAda });
+    const save = () => a.edit("put", { ...EVE, paid: true }, { read, isForgotten: true, base });
+    expect(save()).toBe("condition-failed");
+    a.save({ seat: 2 });
+    expect([save(), a.value]).toEqual(["condition-failed", { ...ADA, phone: 1, seat: 2 }]);
+  });
+
+  it("is merged if the other has read at least as much", () => {
+    const [a] = sites(ADA);
+    const read = a.read();
+    const later = a.save({ seat: 2 }).read();
+    deleted(a).edit("put", { ...ADA, seat: 2, phone: 1 }, { read: later });
+    a.edit("put", PAID, { read, isForgotten: true, base: ADA });
+    expect(a.value).toEqual({ ...PAID, seat: 2, phone: 1 });
+  });
+});
+
 describe("a save", () => {
   it("is refused after the tombstone was garbage collected", () => {
     const [a, b] = sites(ADA);

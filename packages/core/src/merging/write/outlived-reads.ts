@@ -33,6 +33,7 @@ export function isReadOutlived(input: FunctionInput<unknown>, text: TextCodec): 
   if (seen === undefined || seen.versions?.every(({ deleted }) => deleted) === true) return false;
   const read = seen.context;
   if (versions.every(({ deleted, dot }) => deleted || read.vector.covers(dot))) return false;
+  if (seen.versions === undefined && isBroughtBackWithout(read, versions)) return true;
   const recreations = Recreations.among(versions, text);
   if (!recreations.isNewTo(read.vector)) return false;
   if (vector.dominates(read.vector) || recreations.all.some(({ lineage }) => knows(read.vector, lineage))) return true;
@@ -41,6 +42,15 @@ export function isReadOutlived(input: FunctionInput<unknown>, text: TextCodec): 
   if (isFromQuorum && isSearchComplete === true) return true;
   // A recent write that these replicas lack is rather on its way than deleted and garbage collected.
   return isOld(read, nowMs) && (isFromQuorum || "perhaps");
+}
+
+/**
+ * Whether the read's document was deleted, and the key has a value only through late saves that had not seen the read's
+ * version. Those may have brought back an earlier document, and a context alone does not tell which one it has read.
+ */
+function isBroughtBackWithout({ vector }: CausalContext, versions: readonly Sibling[]): boolean {
+  const later = versions.filter(({ dot, clock }) => !vector.covers(dot) && clock.dominates(vector));
+  return !vector.isEmpty && later.length > 0 && later.every(({ deleted }) => deleted);
 }
 
 function isOld({ stamp }: CausalContext, nowMs: number): boolean {
