@@ -19,7 +19,7 @@ from ._flood import Queue, Semaphore
 
 # A context can be longer than aiohttp's default for a header.
 _HEADER_BYTES_MAX = 100 * 1024
-# A dataclass evaluates its annotations, but not an alias. So a program with only the blocking client imports no aiohttp.
+# A dataclass evaluates its annotations, but not an alias. So the blocking client alone imports no aiohttp.
 type _Session = aiohttp.ClientSession
 
 
@@ -117,9 +117,10 @@ async def _sent_once(request: aiohttp.ClientRequest, send: aiohttp.ClientHandler
 
 @contextmanager
 def _as_network_errors(*further: type[Exception]) -> Generator[None]:
+    caught: tuple[type[Exception], ...] = (aiohttp.ClientError, aiohttp.http.HttpProcessingError, OSError, *further)
     try:
         yield
-    except (aiohttp.ClientError, aiohttp.http.HttpProcessingError, OSError, *further) as error:
+    except caught as error:
         was_connected = not isinstance(error, aiohttp.ClientConnectorError | aiohttp.ConnectionTimeoutError)
         failure = _io.NetworkError(was_connected=was_connected, is_timeout=isinstance(error, TimeoutError))
         raise failure from error.__cause__ or error
