@@ -110,7 +110,7 @@ it("docs/guide/yjs.md", async () => {
     await shown(one).toBe("Hello, you");
     await one.page.reload();
     await shown(one).toBe("Hello, you");
-    if (program === codeMirror) await expect.poll(() => one.page.title(), { timeout: DEADLINE_MS }).toBe("connected");
+    if (program === codeMirror) await expect.poll(() => one.page.title(), { timeout: DEADLINE_MS }).toBe("saved");
     await shown(viewer).toBe("Hello, you");
 
     // This page has no local copy, so only its provider can save the last keystroke (I1508).
