@@ -101,3 +101,23 @@ it("I902: counters that two writers have created under release 0.2 add up, also 
   const shown = showDocument(withReleases(state.siblings, { certainFrom: 0, until: Infinity }), rules, hashing);
   expect([shown?.value, shown?.questions]).toEqual([{ n: 5 }, []]);
 });
+
+it.each([false, true])(
+  "I622: a forgotten read ends no conflict of a list that has repeated an id, late: %s",
+  (isLate) => {
+    const list = (...notes: string[]) => ({ list: notes.map((note) => ({ id: note[0], note })) });
+    const [a, b] = sites(list("a0", "b0"));
+    meet(
+      a.save(list("a1", "b0")),
+      b
+        .save(list("b0"))
+        .save(list("b0", "c0"))
+        .save(list("b0", "c0", "c1")),
+    );
+    const read = a.save(list("b0", "c0")).read();
+    if (isLate) a.save(list("b1", "c0"));
+    a.edit("put", list("b0", "c0", "d0"), { read, isForgotten: true });
+    expect(a.value).toEqual(list("b0", "c0", "d0"));
+    expect(a.questions["/list"]).toContainEqual(list("a1", isLate ? "b1" : "b0", "c0").list);
+  },
+);

@@ -79,8 +79,8 @@ function withDatedInOne<S extends Sided>(
   const members = sorted.flatMap((side) => {
     const group = groups.find((each) => each.has(side));
     if (group !== undefined) return dated.includes(group) ? { side, sequence: group.get(side) as VersionSequence } : [];
-    const keyed =
-      carriedBy(side.at.node?.entry) || hasNewIds(side, sorted) ? undefined : sequenceOfElements(trail, side.at);
+    const staysApart = carriedBy(side.at.node?.entry) || hasNewIds(side, sorted) || mayHideConflict(side, sorted);
+    const keyed = staysApart ? undefined : sequenceOfElements(trail, side.at);
     return keyed ? { side, sequence: ofVersion(keyed, side) } : [];
   });
   const sequences = members.map(({ sequence }) => sequence);
@@ -96,6 +96,15 @@ function withDatedInOne<S extends Sided>(
  */
 function hasNewIds({ at }: Sided, all: readonly Sided[]): boolean {
   return isDerivation(at.node?.entry) && all.some(({ version }) => !coversAll(version.clock, at.entry.marks));
+}
+
+/**
+ * Whether the list has an open conflict, and the side's record does not tell what its writer has changed, as after a
+ * forgotten read. The side would seem to have removed the elements that only other conflicting values have (I622).
+ */
+function mayHideConflict({ at }: Sided, all: readonly Sided[]): boolean {
+  const isUnrecorded = at.node?.children === undefined && at.entry.isExact !== true;
+  return isUnrecorded && all.some((side) => carriedBy(side.at.node?.entry) !== undefined);
 }
 
 function recordedSequenceOf(side: Sided, contents: () => readonly Content[]): VersionSequence | undefined {
