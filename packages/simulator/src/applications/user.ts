@@ -271,11 +271,6 @@ export class User<T> {
   #sightOf(key: string, found: Document<T> | undefined, startMs: number): Sight {
     const { name: user, timeline, tracesIn, evidenceOf, tell } = this.#desk;
     const { value, questions = [], expires = Infinity } = (found ?? {}) as Partial<Document<unknown>>;
-    const rivals = questions.flatMap(({ path, candidates }) => {
-      const [, field, ...deeper] = path.split("/");
-      const values = candidates.map((each) => each.value).filter((each) => each !== undefined && deeper.length === 0);
-      return field === undefined ? values : values.map((each) => ({ ...(value as object), [field]: each }));
-    });
     const sight = {
       user,
       startMs,
@@ -284,7 +279,6 @@ export class User<T> {
       value: JSON.stringify(value),
       shown: tracesIn(value),
       alike: this.#alikeIn(found?.value),
-      alikeInConflict: rivals.flatMap((rival) => this.#alikeIn(rival as T)),
       questions: questions.map(({ candidates }) => candidates.map((candidate) => tracesIn(candidate.value))),
     };
     tell?.(`${evidenceOf(key).name}: ${sightText(sight)}`);

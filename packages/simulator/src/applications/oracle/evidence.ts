@@ -15,8 +15,6 @@ export interface Sight {
   readonly shown: readonly Trace[];
   /** The elements of the value that are counted, because they look alike. */
   readonly alike: readonly string[];
-  /** The same for all conflicting values of the document, or of its fields, together. */
-  readonly alikeInConflict?: readonly string[];
   /** For each question, the traces of each candidate. No application sees these. */
   readonly questions: readonly (readonly (readonly Trace[])[])[];
   /** Infinity if it does not expire. */

@@ -18,15 +18,12 @@ export function miscountIn(sight: Sight, writes: readonly Write[], evidence: Evi
   const sights = evidence.forgetsReads === true ? [sight, ...evidence.sights] : [sight];
   const hadConflict = evidence.history.has(DISCARDED) || sights.some(({ questions }) => questions.length > 0);
   const mayLack = hadConflict && (!evidence.showsInsertions || evidence.forgetsReads === true);
-  // A save after a read that found nothing may be the resend of an equal creation, so the two are in conflict (I2651).
-  const hasUnnamed = writes.some(({ opened }) => opened !== undefined && opened.value === undefined);
-  const inConflict = (hasUnnamed && sight.alikeInConflict) || [];
   for (const kind of new Set([...demanded, ...sight.alike])) {
     const countIn = (all: readonly string[]): number => all.filter((each) => each === kind).length;
     const shown = countIn(sight.alike);
     const least = mayLack ? 0 : countIn(demanded);
     const most = countIn(allowed);
-    if (least <= Math.max(shown, countIn(inConflict)) && shown <= most) continue;
+    if (least <= shown && shown <= most) continue;
     const meant = shown < least ? `at least ${least}` : `at most ${most}`;
     return `users have added ${JSON.stringify(kind)} ${meant} times, and it is there ${shown} times: ${sightText(sight)}`;
   }

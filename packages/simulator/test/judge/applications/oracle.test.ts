@@ -388,14 +388,6 @@ describe("equal changes without a trace", () => {
     expect([0, 1, 2].map(earlier)).toEqual([[], [], MISCOUNTED]);
   });
 
-  it("may be spread over a conflict's values only after a save whose read found nothing", () => {
-    const list = { showsInsertions: true };
-    const spread = (count: number) => [showing(9, 1, { alikeInConflict: Array(count).fill("sale") })];
-    const unnamed = [sold(1), sold(2, { opened: sight(0, [], { value: undefined }) })];
-    expect([1, 2].map((count) => violated(unnamed, spread(count), list))).toEqual([MISCOUNTED, []]);
-    expect(violated([sold(1), sold(2)], spread(2), list)).toEqual(MISCOUNTED);
-  });
-
   it("may be missing from a number if a conflict or the history shows it, but not from a list", () => {
     const writes = [sold(1), sold(1)];
     const disputed = [showing(9, 1, { questions: [[[], []]] })];
