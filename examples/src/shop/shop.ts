@@ -76,7 +76,7 @@ export class Shop {
     await this.carts.update(id, (cart) => add(cart, sku, by));
   }
 
-  /** Orders the offer, whatever the cart has by now. Tabs that show one cart send one number, and so place one order. */
+  /** Orders the offer, even if the cart has changed since. Tabs with one cart send one number, and so place one order. */
   async checkOut({ id }: Customer, offer: z.infer<typeof Offer>): Promise<void> {
     const own = this.orders.collection(id);
     const sort = String(offer.number).padStart(16, "0");

@@ -1,5 +1,5 @@
 // tier: more
-/** Conflicts in free play: what the page is given to show must be true of the nodes' disks, whatever the reader does. */
+/** Conflicts in free play: after each action of the reader, the page's data must match the nodes' disks. */
 import { clockJson, formatDot, Rng, type Sibling } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
 import { count } from "../../core/test/counts.js";

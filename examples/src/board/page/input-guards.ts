@@ -10,7 +10,7 @@ function guardClick(event: MouseEvent): void {
 }
 addEventListener("click", guardClick, { capture: true });
 
-// When the focused element goes, the focus moves to its row's Edit button, or to whatever has taken its place.
+// When the focused element is removed, the focus moves to its row's Edit button, or to the element now in its place.
 let focused: { readonly element: Element; readonly place: number }[] = [];
 addEventListener("focusin", (event) => {
   focused = event

@@ -1,7 +1,7 @@
 /**
  * Reads and writes the entries of one Yjs document in the offline store (design/formats/offline.md). Each entry is a
- * *piece* with a Yjs update, either of the copy or of the unsent changes. A piece is never rewritten, so whoever has its
- * update elsewhere may delete it, and tabs need no locks.
+ * *piece* with a Yjs update, either of the copy or of the unsent changes. A piece is never rewritten, so a provider may
+ * delete it once the cluster or another piece has its update, and tabs need no locks.
  */
 import { randomUUID } from "#platform";
 import * as Y from "yjs";
